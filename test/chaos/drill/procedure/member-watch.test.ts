@@ -105,11 +105,11 @@ test("a distant member is not away while it is being connected", async () => {
 });
 
 test("a stall of the watch proves nothing, and a restart during it is possible from its start", async () => {
-  const stall: Period = [2_000, 6_000];
+  const stall: Period = [2_000, 3_200];
   expect(await watch({ stall, handshakeMs: 30 })).toMatchObject({ proven: [], possible: [] });
   const { proven, possible } = await watch({ stall, down: [3_000, 3_040], handshakeMs: 30 });
   expect(proven).toEqual([]);
-  expectWithin(possible, [1_900, 6_100], 100);
+  expectWithin(possible, [1_900, 3_300], 100);
 });
 
 test("a quick restart in a short stall is possible, but not a lost connection without a stall", async () => {
@@ -117,14 +117,20 @@ test("a quick restart in a short stall is possible, but not a lost connection wi
   expect(await watch({ down: [3_010, 3_011] })).toMatchObject({ proven: [], possible: [] });
 });
 
-test("a member may have been away until the end of a stall in which it has returned", async () => {
-  const { possible } = await watch({ down: [2_000, 6_400], stall: [6_000, 6_450] });
-  expectWithin(possible, [2_000, 6_500], 50);
+test("a long stall may hide a pause", async () => {
+  const { proven, possible } = await watch({ silent: [2_100, 5_000], stall: [2_000, 6_000] });
+  expect(proven).toEqual([]);
+  expectWithin(possible, [1_990, 6_000], 0);
+});
+
+test("a short stall at the return of a member leaves no doubt about that time", async () => {
+  const { possible } = await watch({ down: [2_000, 6_100], stall: [6_000, 6_250] });
+  expectWithin(possible, [2_000, 6_000], 500);
 });
 
 test("a member may have been away for a moment after a kill, even if its closed port was missed", async () => {
   const { possible } = await watch({ down: [3_010, 3_011], silent: [3_011, 3_200] });
-  expectWithin(possible, [3_010, 3_200], 100);
+  expectWithin(possible, [3_010, 3_100], 30);
 });
 
 test("a slow first answer does not hide a later restart", async () => {

@@ -3,7 +3,11 @@
  */
 import { expect, test } from "vitest";
 import { Track } from "../../../../chaos/drill/targets/nodes/observe/track.ts";
-import { quorumLossesOf, type Voters } from "../../../../chaos/drill/targets/nodes/procedure/quorum-losses.ts";
+import {
+  quorumLossesOf,
+  unprovenTexts,
+  type Voters,
+} from "../../../../chaos/drill/targets/nodes/procedure/quorum-losses.ts";
 import type { Attempt } from "../../../../scenarios/impact/attempts.ts";
 
 type Period = readonly [fromMs: number, toMs: number];
@@ -149,6 +153,14 @@ test("served reads end no doubt, because a restart can fall between two", () => 
     unproven: [{ ...unproven, isSeen: false }],
   });
   expect(findIn([second, second])).toMatchObject({ losses: [], unproven: [{ ...unproven, isSeen: true }] });
+});
+
+test("doubts of one kind share a sentence", () => {
+  const doubt = { fromMs: 0, toMs: 300, silent: ["n1", "n2"], isSeen: false };
+  expect(unprovenTexts([doubt, { ...doubt, toMs: 700 }, { ...doubt, isSeen: true }])).toEqual([
+    expect.stringContaining("n1, n2 were silent at the same time (for up to 0.3 s)"),
+    expect.stringContaining("whether n1, n2 were away at the same time (2 times, for up to 0.7 s)"),
+  ]);
 });
 
 test("a voter that has never started is silent, also if the drill hears of it only during the halt", () => {

@@ -28,8 +28,6 @@ interface Absence {
   readonly earliestMs: number;
   readonly fromMs: number;
   provenMs: number;
-  /** The last time at which the watcher was late. A return shortly before it may have gone unseen. */
-  lateMs: number;
   /** A connection has ended or was refused. If not, the member has only been silent. */
   hasFailed: boolean;
 }
@@ -37,15 +35,15 @@ interface Absence {
 export const tickMs = 10;
 /** The quickest restart that was measured, on etcd 3.7.5. A shorter absence is only a lost connection. */
 const restartMsMin = 40;
-/** No procedure can restart a member, wait for it and stop the next one in much less than this. */
-const turnMsMin = 100;
+/** The quickest correct rolling restart that was measured took 104 ms from one kill to the next. */
+const turnMsMin = 60;
 /** The watcher is late if it has lost this much time in its last ticks. */
 const stallMsMin = 100;
 /** A new connection counts as silent after these ticks, plus twice those of the quickest one. */
 const answerTicksMin = 25;
 /** The first questions have new connections, to measure them. */
 const measuredCount = 8;
-/** Even a punctual watcher can hear of a return this much later. */
+/** The watcher can hear of a return this much later. Without this allowance, quick rolling restarts would be in doubt. */
 const returnMsMax = 500;
 /** An unanswered question is then given up, unless the member is so distant that it needs longer. */
 const questionTicksMin = 300;
@@ -84,7 +82,9 @@ export class MemberWatch {
   }
 
   tick(nowMs: number): void {
-    if (this.#absence !== undefined && this.#isLate(nowMs)) this.#absence.lateMs = nowMs;
+    const lastMs = this.#ticksMs.at(-1) ?? nowMs;
+    // A pause of the member ends no connection, so it could hide in such a stall.
+    if (nowMs - lastMs >= silenceMsMin) this.#possible.push({ fromMs: lastMs, toMs: nowMs });
     const answered = this.#questions.find(({ isAnswered }) => isAnswered);
     if (answered !== undefined) this.#noteAnswer(answered, nowMs);
     if (this.#kept?.isConnected === false) this.#noteFailure(this.#kept, nowMs);
@@ -103,10 +103,6 @@ export class MemberWatch {
     return answerTicksMin + 2 * (this.#connectTicks ?? 0);
   }
 
-  #isLate(nowMs: number): boolean {
-    return nowMs - (this.#ticksMs[0] ?? nowMs) >= noticeTicks * tickMs + stallMsMin;
-  }
-
   #noteAnswer({ connection, isNew, ticks }: Question, nowMs: number): void {
     this.#answerCount += 1;
     if (isNew) this.#connectTicks = Math.min(this.#connectTicks ?? ticks, ticks);
@@ -115,8 +111,9 @@ export class MemberWatch {
   }
 
   #noteFailure(connection: Connection, nowMs: number): Absence {
-    const [earliestMs = nowMs, lateMs] = this.#isLate(nowMs) ? [this.#ticksMs[0], nowMs] : [nowMs, -Infinity];
-    this.#absence ??= { earliestMs, fromMs: nowMs, provenMs: nowMs, lateMs, hasFailed: true };
+    const [oldestMs = nowMs] = this.#ticksMs;
+    const earliestMs = nowMs - oldestMs >= noticeTicks * tickMs + stallMsMin ? oldestMs : nowMs;
+    this.#absence ??= { earliestMs, fromMs: nowMs, provenMs: nowMs, hasFailed: true };
     this.#absence.hasFailed = true;
     if (connection === this.#kept) this.#askedMs = -Infinity;
     this.#drop(connection);
@@ -131,13 +128,7 @@ export class MemberWatch {
       const absence = this.#noteFailure(connection, nowMs);
       absence.provenMs = Math.max(absence.provenMs, askedMs + joinMsMin);
     } else if (question.ticks === this.#answerTicks) {
-      this.#absence ??= {
-        earliestMs: askedMs,
-        fromMs: askedMs,
-        provenMs: askedMs,
-        lateMs: -Infinity,
-        hasFailed: false,
-      };
+      this.#absence ??= { earliestMs: askedMs, fromMs: askedMs, provenMs: askedMs, hasFailed: false };
       this.#absence.provenMs = Math.max(this.#absence.provenMs, askedMs);
     } else if (question.ticks > Math.max(questionTicksMin, this.#answerTicks)) this.#drop(connection);
   }
@@ -159,12 +150,12 @@ export class MemberWatch {
 
   #endAbsence(nowMs: number): void {
     if (this.#absence === undefined) return;
-    const { earliestMs, fromMs, provenMs, lateMs, hasFailed } = this.#absence;
+    const { earliestMs, fromMs, provenMs, hasFailed } = this.#absence;
     this.#absence = undefined;
     if (!hasFailed && provenMs - fromMs < silenceMsMin) return;
     if (provenMs > fromMs) this.#proven.push({ fromMs, toMs: provenMs });
-    const restartMs = nowMs - fromMs >= restartMsMin ? Math.min(nowMs, fromMs + turnMsMin) : -Infinity;
-    const toMs = Math.max(nowMs - returnMsMax, lateMs, restartMs);
+    const restartMs = nowMs - fromMs >= restartMsMin ? Math.min(nowMs, fromMs + turnMsMin) : fromMs;
+    const toMs = Math.max(nowMs - returnMsMax, restartMs);
     if (toMs > earliestMs) this.#possible.push({ fromMs: earliestMs, toMs });
   }
 

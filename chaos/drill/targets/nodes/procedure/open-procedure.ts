@@ -24,7 +24,7 @@ import { type CommandEnd, lineOf, runCommand } from "./command.ts";
 import { outagesOf } from "./outages.ts";
 import { endText, ProcedureCycle } from "./procedure-cycle.ts";
 import { noLimitText } from "./procedure-target.ts";
-import { type Absences, lossText, quorumLossesOf, unprovenText } from "./quorum-losses.ts";
+import { type Absences, lossText, quorumLossesOf, unprovenTexts } from "./quorum-losses.ts";
 import { VoterLog } from "./voter-log.ts";
 
 export async function openProcedure(
@@ -85,7 +85,7 @@ export async function openProcedure(
           : { type: "writes", writes: writes() },
       });
       const losses = found.losses.map(lossText);
-      const unproven = found.unproven.map(unprovenText);
+      const unproven = unprovenTexts(found.unproven);
       const unseen = found.unseen.map(
         ({ fromMs, toMs }) =>
           `the drill could not see the quorum for ${secondsText(toMs - fromMs)}, because the cluster refused its user (${denials.find(({ atMs }) => atMs > fromMs)?.reason}); give it a user that the command does not change`,

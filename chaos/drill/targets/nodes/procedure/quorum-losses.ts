@@ -191,9 +191,15 @@ export function lossText({ fromMs, toMs, silent }: QuorumLoss): string {
   return `the cluster had no quorum for about ${secondsText(toMs - fromMs)}: ${cause}`;
 }
 
-export function unprovenText({ fromMs, toMs, silent, isSeen }: Doubt): string {
-  const [names, length] = [silent.join(", "), secondsText(Math.max(100, toMs - fromMs))];
-  return isSeen
-    ? `${names} did not answer at the same time, for up to ${length}, so the cluster may have had no quorum between two reads; let the command wait until a member serves before it stops the next`
-    : `the drill could not see whether ${names} were away at the same time, for up to ${length}; run it on a machine with less load, or let the command wait a second between two members`;
-}
+/** One sentence for the seen doubts, and one for the others. */
+export const unprovenTexts = (doubts: readonly Doubt[]): string[] =>
+  [true, false].flatMap((isSeen) => {
+    const own = doubts.filter((it) => it.isSeen === isSeen);
+    if (own.length === 0) return [];
+    const names = [...new Set(own.flatMap(({ silent }) => silent))].join(", ");
+    const length = secondsText(Math.max(100, ...own.map(({ fromMs, toMs }) => toMs - fromMs)));
+    const when = `${own.length > 1 ? `${own.length} times, ` : ""}for up to ${length}`;
+    return isSeen
+      ? `${names} were silent at the same time (${when}), so the cluster may have had no quorum between two reads; let the command wait until a member serves before it stops the next`
+      : `the drill could not see whether ${names} were away at the same time (${when}); let the command wait until a member serves and one second more, or run the drill on a machine with less load`;
+  });
