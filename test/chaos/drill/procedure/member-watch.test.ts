@@ -117,10 +117,11 @@ test("a quick restart in a short stall is possible, but not a lost connection wi
   expect(await watch({ down: [3_010, 3_011] })).toMatchObject({ proven: [], possible: [] });
 });
 
-test("a long stall may hide a pause", async () => {
+test("a stall may hide a pause, or a part of it", async () => {
   const { proven, possible } = await watch({ silent: [2_100, 5_000], stall: [2_000, 6_000] });
   expect(proven).toEqual([]);
-  expectWithin(possible, [1_990, 6_000], 0);
+  expectWithin(possible, [1_700, 6_050], 300);
+  expectWithin((await watch({ silent: [2_000, 5_100], stall: [2_000, 3_450] })).possible, [1_700, 5_150], 300);
 });
 
 test("a short stall at the return of a member leaves no doubt about that time", async () => {

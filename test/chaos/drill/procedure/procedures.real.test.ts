@@ -85,7 +85,9 @@ test("restarts during a stall of the drill are unknown under keep-quorum, with t
   const { stderr, run, failed } = await (await drill(script, { "keep-quorum": true, "failover-limit": undefined }))
     .ended;
   expect({ verdict: run.verdict, failed }, stderr).toEqual({ verdict: "unknown", failed: ["procedure unknown"] });
-  expect(stderr).toContain("the drill could not see whether n1, n2, n3 were away at the same time");
+  expect(stderr).toContain(
+    "the drill could not see whether half of the voters were away at the same time (n1, n2, n3;",
+  );
 });
 
 test("--force-new-cluster on one member loses the writes that the others have acknowledged without it", async () => {

@@ -158,8 +158,8 @@ test("served reads end no doubt, because a restart can fall between two", () => 
 test("doubts of one kind share a sentence", () => {
   const doubt = { fromMs: 0, toMs: 300, silent: ["n1", "n2"], isSeen: false };
   expect(unprovenTexts([doubt, { ...doubt, toMs: 700 }, { ...doubt, isSeen: true }])).toEqual([
-    expect.stringContaining("n1, n2 were silent at the same time (for up to 0.3 s)"),
-    expect.stringContaining("whether n1, n2 were away at the same time (2 times, for up to 0.7 s)"),
+    expect.stringContaining("were silent at the same time (n1, n2; for up to 0.3 s)"),
+    expect.stringContaining("were away at the same time (n1, n2; 2 times, for up to 0.7 s)"),
   ]);
 });
 

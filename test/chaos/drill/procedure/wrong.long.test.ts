@@ -88,7 +88,9 @@ describe("a procedure", () => {
     const script = "kill $(cat n1.pid n2.pid); node stop n1; node stop n2; node start n1; node start n2";
     const { code, stderr } = await (await drill(script, settings)).ended;
     expect(code, stderr).toBe(1);
-    expect(stderr).toMatch(/(?:violated|unknown) +procedure.*n1, n2 (?:did not answer|were silent) at the same time/);
+    expect(stderr).toMatch(
+      /(?:violated|unknown) +procedure.*(?:n1, n2 did not answer|silent at the same time \(n1, n2;)/,
+    );
   });
 
   test("without keep-quorum, two stopped members hold, and the note agrees with the gap", async () => {

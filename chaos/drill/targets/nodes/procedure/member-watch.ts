@@ -2,7 +2,7 @@
  * Finds the times in which one member of etcd does not answer. It keeps one connection, and after its loss tries new ones,
  * because a client that waits to connect again proves nothing about the server.
  *
- * It has no clock, and counts each wait in ticks. So a stall of the watcher itself never counts as a silence of the member.
+ * The caller supplies the time. The wait for an answer is counted in ticks, so a stall of the watcher is no silence.
  */
 import type { Period } from "../observe/track.ts";
 import type { Absences } from "./quorum-losses.ts";
@@ -35,7 +35,7 @@ interface Absence {
 export const tickMs = 10;
 /** The quickest restart that was measured, on etcd 3.7.5. A shorter absence is only a lost connection. */
 const restartMsMin = 40;
-/** The quickest correct rolling restart that was measured took 104 ms from one kill to the next. */
+/** A restarted member is possibly away for this long. The quickest measured rolling restart had 104 ms between two kills. */
 const turnMsMin = 60;
 /** The watcher is late if it has lost this much time in its last ticks. */
 const stallMsMin = 100;
@@ -56,6 +56,8 @@ const silentPauseMsMin = 100;
 export const joinMsMin = 10;
 /** A shorter silence without a lost connection is one slow answer. */
 const silenceMsMin = 1_500;
+/** A punctual watcher proves a silence in less than this time between two answers. */
+const unheardMsMin = 2_500;
 
 /** Call `tick` every `tickMs`, with a chance for the network's events in between. */
 export class MemberWatch {
@@ -69,6 +71,7 @@ export class MemberWatch {
   /** The wait for the quickest new connection. Undefined until the first answer. */
   #connectTicks: number | undefined;
   #answerCount = 0;
+  #answeredMs: number | undefined;
   #askedMs = -Infinity;
   /** The times of the last ticks. */
   #ticksMs: readonly number[] = [];
@@ -82,9 +85,6 @@ export class MemberWatch {
   }
 
   tick(nowMs: number): void {
-    const lastMs = this.#ticksMs.at(-1) ?? nowMs;
-    // A pause of the member ends no connection, so it could hide in such a stall.
-    if (nowMs - lastMs >= silenceMsMin) this.#possible.push({ fromMs: lastMs, toMs: nowMs });
     const answered = this.#questions.find(({ isAnswered }) => isAnswered);
     if (answered !== undefined) this.#noteAnswer(answered, nowMs);
     if (this.#kept?.isConnected === false) this.#noteFailure(this.#kept, nowMs);
@@ -149,10 +149,14 @@ export class MemberWatch {
   }
 
   #endAbsence(nowMs: number): void {
-    if (this.#absence === undefined) return;
-    const { earliestMs, fromMs, provenMs, hasFailed } = this.#absence;
-    this.#absence = undefined;
-    if (!hasFailed && provenMs - fromMs < silenceMsMin) return;
+    const [absence, answeredMs = nowMs] = [this.#absence, this.#answeredMs];
+    [this.#absence, this.#answeredMs] = [undefined, nowMs];
+    if (absence === undefined || (!absence.hasFailed && absence.provenMs - absence.fromMs < silenceMsMin)) {
+      // A pause of the member ends no connection, so a slow watcher can fail to prove it.
+      if (nowMs - answeredMs >= unheardMsMin) this.#possible.push({ fromMs: answeredMs, toMs: nowMs });
+      return;
+    }
+    const { earliestMs, fromMs, provenMs } = absence;
     if (provenMs > fromMs) this.#proven.push({ fromMs, toMs: provenMs });
     const restartMs = nowMs - fromMs >= restartMsMin ? Math.min(nowMs, fromMs + turnMsMin) : fromMs;
     const toMs = Math.max(nowMs - returnMsMax, restartMs);

@@ -12,7 +12,7 @@ const aloneMsMin = 1_000;
 
 /**
  * @param reads those of all nodes
- * @param beganMs when the command started, or infinite if it has not. The outages before a start are left out.
+ * @param beganMs when the command started, or infinite if it has not. Once it has, earlier outages are left out.
  */
 export function outagesOf(
   node: string,

@@ -1,6 +1,6 @@
 /*
  * Finds the times in which a procedure has taken the quorum. Neither of the two signs suffices alone: during an election no
- * node serves, and a member that stops in order closes its client port seconds before it leaves its peers. So a loss is a
+ * node serves, and a member that shuts down closes its client port seconds before it leaves its peers. So a loss is a
  * halt of the service that has a moment without a majority, or lasts longer than any election.
  */
 import { type Attempt, writeGapsOf } from "../../../../../scenarios/impact/attempts.ts";
@@ -20,7 +20,7 @@ export interface Voters {
 /** When one node did not answer. */
 export interface Absences {
   readonly proven: readonly Period[];
-  /** It may also have been away in these periods: it had left, and the drill heard of its return only late. */
+  /** It may also have been away in these periods, because the drill has stalled or noticed a change late. */
   readonly possible: readonly Period[];
 }
 
@@ -61,12 +61,12 @@ interface QuorumFindings {
   readonly losses: readonly QuorumLoss[];
   /** The halts that are too long only because the cluster has refused the drill's user. */
   readonly unseen: readonly Period[];
-  /** The other times in which a majority may have been away. Reads are too seldom to rule out a loss in them. */
+  /** The other times in which a majority may have been away. Reads are too infrequent to rule out a loss in them. */
   readonly unproven: readonly Doubt[];
 }
 
 interface Doubt extends QuorumLoss {
-  /** These voters certainly did not answer at the same time, but another one has served. */
+  /** For a part of this time, half of the voters or more were certainly silent, but a node served a read. */
   readonly isSeen: boolean;
 }
 
@@ -198,8 +198,8 @@ export const unprovenTexts = (doubts: readonly Doubt[]): string[] =>
     if (own.length === 0) return [];
     const names = [...new Set(own.flatMap(({ silent }) => silent))].join(", ");
     const length = secondsText(Math.max(100, ...own.map(({ fromMs, toMs }) => toMs - fromMs)));
-    const when = `${own.length > 1 ? `${own.length} times, ` : ""}for up to ${length}`;
+    const when = `${names}; ${own.length > 1 ? `${own.length} times, ` : ""}for up to ${length}`;
     return isSeen
-      ? `${names} were silent at the same time (${when}), so the cluster may have had no quorum between two reads; let the command wait until a member serves before it stops the next`
-      : `the drill could not see whether ${names} were away at the same time (${when}); let the command wait until a member serves and one second more, or run the drill on a machine with less load`;
+      ? `half of the voters or more were silent at the same time (${when}), so the cluster may have had no quorum between two reads; let the command wait until a member serves before it stops the next`
+      : `the drill could not see whether half of the voters were away at the same time (${when}); let the command wait until a member serves and one second more, or run the drill on a machine with less load`;
   });
