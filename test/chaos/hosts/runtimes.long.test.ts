@@ -110,7 +110,8 @@ describe.skipIf(whyNot)(whyNot ?? "runtimes on an emulated host", { timeout: lab
         return { folder, file: { ...file, ...(isPod && Object.fromEntries(tlsPaths)) } };
       }
 
-      test.runIf(isPod)("the guide's scenarios hold", async () => {
+      test("the guide's scenarios hold", async ({ skip }) => {
+        skip(!isPod, "the long part hosts-containers runs them on Docker and Podman");
         const { folder } = await discover();
         for (const scenario of ["leader-killed", "leader-cut-off", "stale-snapshot-restored"]) {
           const [, id = ""] = (await etcdctl(endpoints.slice(0, 1).join(), "endpoint", "status")).split(", ");
