@@ -33,6 +33,7 @@ interface Setting {
 }
 
 const period = { fromMs: 0, toMs: 60_000 };
+const electionsMs = 15_000;
 const timesIn = ([fromMs, toMs]: Period): number[] =>
   Array.from({ length: (toMs - fromMs) / 200 }, (_, at) => fromMs + at * 200);
 const isIn = (atMs: number, [fromMs, toMs]: Period = [0, 0]): boolean => atMs >= fromMs && atMs < toMs;
@@ -56,7 +57,7 @@ function findIn(
   const reads = timesIn([0, 60_000]).map(
     (atMs): Attempt => ({ kind: "read", node: "n3", beganMs: atMs, endedMs: atMs, isOk: !isIn(atMs, halt) }),
   );
-  return quorumLossesOf({ nodes, voters, period, calls: { type: "reads", reads, deniedMs, electionsMs: 15_000 } });
+  return quorumLossesOf({ nodes, voters, period, electionsMs, calls: { type: "reads", reads, deniedMs } });
 }
 
 const lossesOf = (...observed: Parameters<typeof findIn>) => findIn(...observed).losses;
@@ -182,7 +183,7 @@ test("a refused user hides the quorum, unless the majority is silent or the halt
 });
 
 /** The replica n2 refuses each write. @param held the primary n1 answers the writes of that time only at its end */
-function lossesOfStore(down: readonly (Period | undefined)[], held?: Period) {
+function findInStore(down: readonly (Period | undefined)[], held?: Period) {
   const two = ["n1", "n2"];
   const writes = timesIn([0, 60_000]).flatMap((beganMs) =>
     two.map((node): Attempt => {
@@ -192,8 +193,10 @@ function lossesOfStore(down: readonly (Period | undefined)[], held?: Period) {
   );
   const nodes = two.map((name, at) => nodeOf(name, down[at], down[at]));
   const voters = [{ ...all, count: 2, nodes: two }];
-  return quorumLossesOf({ nodes, voters, period, calls: { type: "writes", writes } }).losses;
+  return quorumLossesOf({ nodes, voters, period, electionsMs, calls: { type: "writes", writes } });
 }
+
+const lossesOfStore = (...observed: Parameters<typeof findInStore>) => findInStore(...observed).losses;
 
 test("a store loses its quorum only if its writes stop", () => {
   const restart: Period = [3_000, 8_000];
@@ -202,4 +205,10 @@ test("a store loses its quorum only if its writes stop", () => {
   expect(lossesOfStore([undefined, restart], restart)).toMatchObject([{ toMs: 8_000, silent: ["n2"] }]);
   expect(lossesOfStore([second])).toMatchObject([{ silent: ["n1"] }]);
   expect(lossesOfStore([], restart)).toEqual([]);
+});
+
+test("a store whose ports stay open is in doubt if its writes stop for longer than any failover", () => {
+  expect(findInStore([], [3_000, 17_000])).toEqual({ losses: [], unseen: [], unproven: [] });
+  expect(findInStore([], [3_000, 19_000])).toMatchObject({ losses: [], unseen: [{ toMs: 19_000 }] });
+  expect(findInStore([[3_000, 19_000]])).toMatchObject({ losses: [{ silent: ["n1"] }], unseen: [] });
 });

@@ -24,7 +24,7 @@ import { type CommandEnd, lineOf, runCommand } from "./command.ts";
 import { outagesOf } from "./outages.ts";
 import { endText, ProcedureCycle } from "./procedure-cycle.ts";
 import { noLimitText } from "./procedure-target.ts";
-import { type Absences, lossText, quorumLossesOf, unprovenTexts } from "./quorum-losses.ts";
+import { type Absences, lossText, quorumLossesOf, unprovenTexts, unseenText } from "./quorum-losses.ts";
 import { VoterLog } from "./voter-log.ts";
 
 export async function openProcedure(
@@ -79,17 +79,14 @@ export async function openProcedure(
           assert(own !== undefined, "each node has its absences");
           return { name: node.name, serves: observer.of(node).serves, ...own };
         }),
-        ...{ voters: voters.samples, period },
+        ...{ voters: voters.samples, period, electionsMs: serviceLimitMsOf(service) },
         calls: service.readsNeedMajority
-          ? { type: "reads", reads, deniedMs: denials.map(({ atMs }) => atMs), electionsMs: serviceLimitMsOf(service) }
+          ? { type: "reads", reads, deniedMs: denials.map(({ atMs }) => atMs) }
           : { type: "writes", writes: writes() },
       });
       const losses = found.losses.map(lossText);
       const unproven = unprovenTexts(found.unproven);
-      const unseen = found.unseen.map(
-        ({ fromMs, toMs }) =>
-          `the drill could not see the quorum for ${secondsText(toMs - fromMs)}, because the cluster refused its user (${denials.find(({ atMs }) => atMs > fromMs)?.reason}); give it a user that the command does not change`,
-      );
+      const unseen = found.unseen.map((it) => unseenText(it, denials.find(({ atMs }) => atMs > it.fromMs)?.reason));
       const { end, problem } = cycle;
       const nodeOf = (node: Node) => {
         const [{ name, endpoint }, serves] = [node, !cycle.isAway(node.name)];

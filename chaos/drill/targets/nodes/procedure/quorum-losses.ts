@@ -35,8 +35,6 @@ type Calls =
       readonly reads: readonly Attempt[];
       /** When a node has refused the drill's user. Such a read shows nothing about the quorum. */
       readonly deniedMs: readonly number[];
-      /** The longest halt that elections explain. */
-      readonly electionsMs: number;
     }
   | { readonly type: "writes"; readonly writes: readonly Attempt[] };
 
@@ -47,6 +45,8 @@ export interface ObservedProcedure {
   /** From the start of the command to the end of the observation. */
   readonly period: Period;
   readonly calls: Calls;
+  /** The longest halt that elections explain. */
+  readonly electionsMs: number;
 }
 
 export interface QuorumLoss extends Period {
@@ -59,7 +59,7 @@ const slowWriteMsMax = 2_000;
 
 interface QuorumFindings {
   readonly losses: readonly QuorumLoss[];
-  /** The halts that are too long only because the cluster has refused the drill's user. */
+  /** The halts that no election explains, but that may have another cause: a refused user, or a store that takes no writes. */
   readonly unseen: readonly Period[];
   /** The other times in which a majority may have been away. Reads are too infrequent to rule out a loss in them. */
   readonly unproven: readonly Doubt[];
@@ -89,22 +89,25 @@ const mostSilentIn = ({ fromMs, toMs }: Period, minorities: readonly QuorumLoss[
     .sort((a, b) => b.length - a.length)[0] ?? [];
 
 function lossesIn(observed: ObservedProcedure, minorities: readonly QuorumLoss[]): Omit<QuorumFindings, "unproven"> {
-  const { calls, period } = observed;
+  const { calls, period, electionsMs } = observed;
   const halts = calls.type === "reads" ? haltsOfReads(observed, calls.reads, minorities) : haltsOfWrites(calls.writes);
   const [losses, unseen]: [QuorumLoss[], Period[]] = [[], []];
   for (const halt of joined(halts)) {
     const [fromMs, toMs] = [Math.max(halt.fromMs, period.fromMs), Math.min(halt.toMs, period.toMs)];
     const silent = mostSilentIn({ fromMs, toMs }, minorities);
     if (silent.length > 0) losses.push({ fromMs, toMs, silent });
-    else if (calls.type === "reads" && toMs - fromMs > calls.electionsMs) {
-      const timesMs = [fromMs, ...calls.deniedMs.filter((ms) => ms > fromMs && ms < toMs), toMs];
-      const seen = stepsOf(timesMs).filter((it) => it.toMs - it.fromMs > calls.electionsMs);
+    else if (toMs - fromMs > electionsMs) {
+      const seen = provingPartsOf({ fromMs, toMs }, calls).filter((it) => it.toMs - it.fromMs > electionsMs);
       losses.push(...seen.map((it) => ({ ...it, silent })));
       if (seen.length === 0) unseen.push({ fromMs, toMs });
     }
   }
   return { losses, unseen };
 }
+
+/** The parts of a halt whose length can prove a loss. A store may take no writes although it has its quorum. */
+const provingPartsOf = ({ fromMs, toMs }: Period, calls: Calls): Period[] =>
+  calls.type === "reads" ? stepsOf([fromMs, ...calls.deniedMs.filter((ms) => ms > fromMs && ms < toMs), toMs]) : [];
 
 /** In the order of the file. The cluster lists its voters by their ids, which differ between clusters. */
 const silentOf = (away: readonly string[], { nodes, unstarted }: Voters): string[] => [
@@ -189,6 +192,14 @@ export function lossText({ fromMs, toMs, silent }: QuorumLoss): string {
       ? `${silent.join(", ")} did not answer${silent.length > 1 ? " at the same time" : ""}`
       : "no node served meanwhile";
   return `the cluster had no quorum for about ${secondsText(toMs - fromMs)}: ${cause}`;
+}
+
+/** @param denial why the cluster has refused the drill's user in that time */
+export function unseenText({ fromMs, toMs }: Period, denial: string | undefined): string {
+  const length = secondsText(toMs - fromMs);
+  return denial === undefined
+    ? `the cluster took no write for ${length}, longer than a failover explains, and its ports do not show whether it had a quorum; read the servers' logs, and raise the store file's failoverMs if its failovers take that long`
+    : `the drill could not see the quorum for ${length}, because the cluster refused its user (${denial}); give it a user that the command does not change`;
 }
 
 /** One sentence for the seen doubts, and one for the others. */
