@@ -37,6 +37,7 @@ export function ownPromises(): () => void {
     return nativeThen.call(this, owned(owner, onValue), owned(owner, onError));
   }
   const restore = replace(prototype, { then, constructor: Promise });
+  // biome-ignore lint/nursery/noFloatingPromises: the result is the prototype, not a promise.
   Object.defineProperty(prototype, "constructor", {
     get: () => (currentIncarnation() === undefined ? Promise : ProcessPromise),
     // Subclasses in the style of ES5 assign to the property of their own prototype.

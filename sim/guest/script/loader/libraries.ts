@@ -12,7 +12,6 @@ let lexer: typeof Lexer | undefined;
 /** Finds the imports and the exports of a text in JavaScript. */
 export function parse(code: string): ReturnType<typeof Lexer.parse> {
   const loaded: typeof Lexer = lexer ?? createRequire(import.meta.url)("es-module-lexer");
-  if (lexer === undefined) loaded.initSync();
   lexer = loaded;
   return loaded.parse(code);
 }
