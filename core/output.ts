@@ -22,8 +22,7 @@ export type LogOperation =
 
 /** What automatic compaction keeps: the newest revisions, by number or by age. */
 export type Retention =
-  | { readonly mode: "revision"; readonly revisions: number }
-  | { readonly mode: "periodic"; readonly periodMs: number };
+  { readonly mode: "revision"; readonly revisions: number } | { readonly mode: "periodic"; readonly periodMs: number };
 
 /** Information for operators and metrics. The member does not depend on how the world uses it. */
 export type MemberEvent =

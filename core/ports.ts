@@ -18,16 +18,7 @@ export type Checksum = (bytes: Uint8Array) => number;
 
 /** The ordered maps of a backend. */
 export type Bucket =
-  | "key"
-  | "meta"
-  | "lease"
-  | "alarm"
-  | "cluster"
-  | "members"
-  | "membersRemoved"
-  | "auth"
-  | "authUsers"
-  | "authRoles";
+  "key" | "meta" | "lease" | "alarm" | "cluster" | "members" | "membersRemoved" | "auth" | "authUsers" | "authRoles";
 /** The position in this list identifies the bucket in snapshots between members: append only. */
 export const buckets: readonly Bucket[] = [
   "alarm",

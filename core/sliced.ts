@@ -42,7 +42,7 @@ export function* scanSliced(
   { bucket, costPerPiece }: { readonly bucket: Bucket; readonly costPerPiece: number },
   visit: (key: Uint8Array, value: Uint8Array) => void,
 ): Sliced<void> {
-  for (let from: Uint8Array | undefined = new Uint8Array(1); from !== undefined; ) {
+  for (let from: Uint8Array | undefined = new Uint8Array(1); from !== undefined;) {
     const range = { from, to: undefined };
     let cost = 0;
     from = undefined;

@@ -10,8 +10,7 @@ import type { RunResult } from "./run.ts";
 
 /** A plan, or the seed from which a scope generates it. `scenario` must be built in. */
 export type ReplaySource =
-  | { readonly plan: AnyPlan }
-  | { readonly scope: ScopeName; readonly scenario: string; readonly seed: number };
+  { readonly plan: AnyPlan } | { readonly scope: ScopeName; readonly scenario: string; readonly seed: number };
 
 /** Asks the simulator of a page for one run. */
 export interface ReplayOrder {
@@ -39,8 +38,7 @@ export interface ReplayedRun {
 
 /** `snapshots` refers to the last run. */
 export type SimulatorRequest =
-  | { readonly type: "run"; readonly order: ReplayOrder }
-  | { readonly type: "snapshots"; readonly position: number };
+  { readonly type: "run"; readonly order: ReplayOrder } | { readonly type: "snapshots"; readonly position: number };
 
 export type SimulatorReply =
   | { readonly type: "run"; readonly run: ReplayedRun }

@@ -12,7 +12,7 @@ export function rawText(bytes: Uint8Array): string {
   const text = buffer.toString();
   if (!text.includes("\ufffd")) return text;
   let raw = "";
-  for (let at = 0; at < buffer.length; ) {
+  for (let at = 0; at < buffer.length;) {
     const length = characterBytes(buffer, at);
     raw += length === 0 ? String.fromCharCode(0xdc00 + (buffer[at] ?? 0)) : buffer.toString("utf8", at, at + length);
     at += Math.max(length, 1);

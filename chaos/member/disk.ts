@@ -421,7 +421,7 @@ function joined(buffers: readonly Uint8Array[], slab: Uint8Array): Uint8Array {
 }
 
 function writeSmall(handle: number, bytes: Uint8Array, position: number): void {
-  for (let written = 0; written < bytes.length; ) {
+  for (let written = 0; written < bytes.length;) {
     const more = writeSync(handle, bytes, written, bytes.length - written, position + written);
     if (more === 0) throw new Error(`no byte could be written at offset ${position + written}`);
     written += more;

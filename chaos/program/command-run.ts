@@ -314,7 +314,7 @@ export class CommandRun {
     const haveEnded = (): boolean => this.#firstRunning() === undefined;
     const isComplete = (): boolean =>
       type === "situation" ? !this.#observer.isMakingSituation : type === "calm" && this.#observer.hasLearned(faultsMs);
-    for (let leftMs = type === "seed" ? faultsMs : Number.POSITIVE_INFINITY; leftMs > 0; ) {
+    for (let leftMs = type === "seed" ? faultsMs : Number.POSITIVE_INFINITY; leftMs > 0;) {
       if (phase.isHeld) await this.#waits.until(() => haveEnded() || !phase.isHeld, waitMs);
       if (phase.isHeld) return;
       const sinceMs = this.#cluster.nowMs();

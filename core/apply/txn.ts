@@ -51,8 +51,7 @@ interface Path {
 }
 
 export type Outcome<Body> =
-  | { readonly ok: true; readonly answer: Body }
-  | { readonly ok: false; readonly refusal: RefusalName };
+  { readonly ok: true; readonly answer: Body } | { readonly ok: false; readonly refusal: RefusalName };
 
 /** Applies a put outside a transaction. */
 export function applyPut(space: KeySpace, request: PutRequest): Outcome<PutAnswer> {

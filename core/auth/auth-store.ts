@@ -33,8 +33,7 @@ const revisionKey = utf8Encode("authRevision");
 const openEnd = Uint8Array.of(0);
 
 type Outcome =
-  | { readonly ok: true; readonly answer: AuthAnswer }
-  | { readonly ok: false; readonly refusal: RefusalName };
+  { readonly ok: true; readonly answer: AuthAnswer } | { readonly ok: false; readonly refusal: RefusalName };
 
 export class AuthStore {
   readonly tokens: TokenTable;

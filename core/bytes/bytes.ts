@@ -145,7 +145,7 @@ export function utf8Encode(text: string): Uint8Array {
 export function utf8Decode(bytes: Uint8Array): string {
   if (isAscii(bytes)) return textOfBytes(bytes);
   let text = "";
-  for (let position = 0; position < bytes.length; ) {
+  for (let position = 0; position < bytes.length;) {
     const length = utf8Length(bytes, position);
     text += length === 0 ? "\ufffd" : String.fromCodePoint(codePointOf(bytes, position, length));
     position += Math.max(1, length);

@@ -22,7 +22,7 @@ export function encodeLease(record: LeaseRecord): Uint8Array {
 
 export function decodeLease(bytes: Uint8Array): LeaseRecord {
   const fields = [0n, 0n, 0n, 0n];
-  for (let position = 0; position < bytes.length; ) {
+  for (let position = 0; position < bytes.length;) {
     const tag = bytes[position++] as number;
     assert((tag & 7) === 0 && tag >> 3 >= 1 && tag >> 3 <= 3, "a stored lease has a field of an unknown kind", tag);
     let value = 0n;

@@ -87,7 +87,7 @@ class KeySorter {
       for (let at = start; at < end; at++) numbers[at] = numberAt((this.#keys[at] as KeyIndex).text, depth);
     });
     for (let pass = 0; pass < passes; pass++) yield* this.#pass(part, 2 ** (pass * bitsPerPass));
-    for (let first = from; first < to; ) {
+    for (let first = from; first < to;) {
       const number = this.#numbers[first];
       let next = first + 1;
       while (next < to && this.#numbers[next] === number) next++;

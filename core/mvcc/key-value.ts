@@ -56,7 +56,7 @@ export function decodeKeyValue(bytes: Uint8Array): KeyValue {
   let modRevision = 0;
   let version = 0;
   let lease: LeaseId = noLease;
-  for (let position = 0; position < bytes.length; ) {
+  for (let position = 0; position < bytes.length;) {
     const tag = bytes[position++] as number;
     let number = 0;
     const from = position;
@@ -110,7 +110,7 @@ export class StoredFields {
     this.version = 0;
     this.lease = noLease;
     const end = bytes.length;
-    for (let position = 0; position < end; ) {
+    for (let position = 0; position < end;) {
       const tag = bytes[position++] as number;
       const from = position;
       let number = 0;

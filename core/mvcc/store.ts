@@ -367,7 +367,7 @@ export class Store implements HistorySource {
 
   *changesAt(revision: Revision): Generator<Change, void> {
     const to = encodeRevision(revision + 1, 0, false);
-    for (let subRevision = 0; revision >= this.#compacted; ) {
+    for (let subRevision = 0; revision >= this.#compacted;) {
       const piece: Change[] = [];
       this.#backend.scanLent("key", { from: encodeRevision(revision, subRevision, false), to }, (key, value) => {
         const copy = this.#slab.take(value.length);

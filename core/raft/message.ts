@@ -279,11 +279,7 @@ export type RaftMessage =
  * the write that makes them true, so the compiler accepts them only in `messagesAfterPersist`.
  */
 export type MessageAfterPersist =
-  | Vote
-  | (VoteReply & { readonly granted: true })
-  | AppendAccepted
-  | Register
-  | RegisterReply;
+  Vote | (VoteReply & { readonly granted: true }) | AppendAccepted | Register | RegisterReply;
 
 /** An acknowledgement of entries that were durable before it was created. Only `RaftLog.isDurable` gives this type. */
 export type DurableAcknowledgement = AppendAccepted & { readonly [durable]: true };

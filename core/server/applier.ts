@@ -52,7 +52,7 @@ export class Applier {
   }
 
   continueLoad(costMax: number): void {
-    for (let cost = 0; this.#loading !== undefined && cost < costMax; ) {
+    for (let cost = 0; this.#loading !== undefined && cost < costMax;) {
       const piece = this.#loading.next();
       if (piece.done !== true) cost += piece.value;
       else {

@@ -78,7 +78,7 @@ export class EntryPlaces {
 /** Returns the part of each segment that contains those positions. */
 function keptOf(segments: readonly Uint8Array[], places: Uint32Array): readonly Piece[] {
   const kept = segments.map(() => nothing);
-  for (let at = 0; at < places.length; ) {
+  for (let at = 0; at < places.length;) {
     const ordinal = places[at] as number;
     const bytes = segments[ordinal] as Uint8Array;
     const from = places[at + 1] as number;

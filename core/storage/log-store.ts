@@ -245,7 +245,7 @@ export class LogStore {
       assert(first.index > this.#base.index, "an entry at or below the base would be written", first.index);
       assert(first.index <= this.#lastIndex + 1, "the entries leave a gap in the log", first.index, this.#lastIndex);
     }
-    for (let from = 0; from < entries.length || hardState !== undefined; ) {
+    for (let from = 0; from < entries.length || hardState !== undefined;) {
       const overheadBytes = writeOverheadBytesMax(hardState);
       const to = this.#countThatFits(entries, from, overheadBytes);
       if (to === from && !this.#makeRoom(operations, overheadBytes, from < entries.length)) continue;

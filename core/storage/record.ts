@@ -211,7 +211,7 @@ export function saysDurable(
   { owner, place }: { readonly owner: number; readonly place: LogPosition },
 ): boolean {
   const record = new RecordReader(bytes, from.sequence);
-  for (let offset = from.offset; offset + recordOverheadBytes <= bytes.length; ) {
+  for (let offset = from.offset; offset + recordOverheadBytes <= bytes.length;) {
     const kind = kindOfByte(bytes[offset] as number);
     const isWhole = kind !== undefined && record.read(offset, kind === "segment" ? 0 : owner);
     if (isWhole && comparePositions(record.solid, place) > 0) return true;
@@ -227,7 +227,7 @@ function seedOf(sequence: number, offset: number, kind: number, owner: number): 
 
 /** Whether any part of from ≤ offset < to within one sector is zero. */
 export function hasEmptySector(bytes: Uint8Array, from: number, to: number): boolean {
-  for (let start = from; start < to; ) {
+  for (let start = from; start < to;) {
     const end = Math.min(to, start - (start % sectorBytes) + sectorBytes);
     if (allZero(bytes, start, end)) return true;
     start = end;

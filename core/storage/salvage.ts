@@ -102,7 +102,7 @@ function readBehind({ found, position, offset }: Damage, owner: number): Behind 
     if (segment === undefined) continue;
     const { bytes, sequence } = segment;
     const record = new RecordReader(bytes, sequence);
-    for (let at = turn === position ? offset : 0; at < bytes.length; ) {
+    for (let at = turn === position ? offset : 0; at < bytes.length;) {
       const kind = recordKindAt(bytes, at);
       if (kind === undefined || !record.read(at, kind === "segment" ? 0 : owner)) {
         at += 1;

@@ -397,7 +397,7 @@ export class SnapshotInbox {
       if (ahead.every((each) => each.message.chunk !== chunk.chunk)) ahead.push(whole);
       return;
     }
-    for (let next: WholeChunk | undefined = whole; next !== undefined; ) {
+    for (let next: WholeChunk | undefined = whole; next !== undefined;) {
       if (next.message.chunk !== reception.nextChunk || !this.#put(reception, next)) break;
       next = ahead.find((each) => each.message.chunk === reception.nextChunk);
     }

@@ -96,7 +96,7 @@ interface Decoded {
 function fromUtf8(bytes: Uint8Array): Decoded {
   const hasMark = bytes[0] === 0xef && bytes[1] === 0xbb && bytes[2] === 0xbf;
   let text = "";
-  for (let position = hasMark ? 3 : 0; position < bytes.length; ) {
+  for (let position = hasMark ? 3 : 0; position < bytes.length;) {
     let end = position;
     while (end < bytes.length && (bytes[end] as number) < 0x80) end++;
     text += textOfBytes(bytes.subarray(position, end));

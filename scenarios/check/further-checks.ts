@@ -5,14 +5,7 @@
 
 /** "simulator": with Faultline's core. "server simulator": with a store file or a stock etcd. "etcd simulator": only with a stock etcd. */
 export type Checker =
-  | "simulator"
-  | "server simulator"
-  | "etcd simulator"
-  | "drill"
-  | "runbook"
-  | "program"
-  | "check"
-  | "report";
+  "simulator" | "server simulator" | "etcd simulator" | "drill" | "runbook" | "program" | "check" | "report";
 
 interface FurtherCheck {
   /** What holds if it passes, in one sentence. */

@@ -152,7 +152,7 @@ class WatchReader {
   #readEvents(events: readonly HistoryWatchEvent[], header: number, at: number): void {
     const start = this.#start ?? 0;
     if (this.#start === undefined) this.#wrong("watch-before-created", "received events before it was created");
-    for (let position = 0; position < events.length; ) {
+    for (let position = 0; position < events.length;) {
       const revision = (events[position] as HistoryWatchEvent).kv.modRevision;
       let end = position;
       while (end < events.length && events[end]?.kv.modRevision === revision) end++;

@@ -181,7 +181,7 @@ export function forEachPart(
   length: number,
   visit: (index: number, inPage: number, from: number, to: number) => void,
 ): void {
-  for (let from = 0; from < length; ) {
+  for (let from = 0; from < length;) {
     const inPage = (offset + from) % pageBytes;
     const to = Math.min(length, from + pageBytes - inPage);
     visit(Math.floor((offset + from) / pageBytes), inPage, from, to);

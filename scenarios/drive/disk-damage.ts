@@ -75,7 +75,7 @@ function choosePlace(files: readonly DataFile[], random: Random) {
  * block moves the search before it.
  */
 function offsetOfData(file: DataFile, random: Random): number | undefined {
-  for (let blocks = Math.ceil(file.size / blockBytes); blocks > 0; ) {
+  for (let blocks = Math.ceil(file.size / blockBytes); blocks > 0;) {
     blocks = random.below(blocks);
     const usedBytes = file.read(blocks * blockBytes, blockBytes).findLastIndex((byte) => byte !== 0) + 1;
     if (usedBytes > 0) return blocks * blockBytes + random.below(usedBytes);

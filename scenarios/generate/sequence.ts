@@ -46,7 +46,7 @@ interface Rhythm<Item> {
 
 export function sequence<Item>({ firstMs, endMs = Number.POSITIVE_INFINITY, lengthMs, fill }: Rhythm<Item>): Item[] {
   const items: Item[] = [];
-  for (let fromMs = firstMs; fromMs < endMs; ) {
+  for (let fromMs = firstMs; fromMs < endMs;) {
     const filled = fill({ fromMs, untilMs: fromMs + (lengthMs?.() ?? 0) });
     if (filled === undefined) break;
     items.push(...filled.items);

@@ -68,9 +68,7 @@ export interface PlannedCompact {
 export type PlannedKvOperation = RangeOperation | PlannedPastRange | PutOperation | DeleteRangeOperation | PlannedTxn;
 /** A request of a plan. It may refer to what its client has seen, which only the run determines. */
 export type PlannedOperation =
-  | PlannedKvOperation
-  | PlannedCompact
-  | Exclude<Operation, { op: "txn" | "compact" | "range" | "put" | "deleteRange" }>;
+  PlannedKvOperation | PlannedCompact | Exclude<Operation, { op: "txn" | "compact" | "range" | "put" | "deleteRange" }>;
 
 export interface PlannedCall {
   readonly id: number;

@@ -60,8 +60,7 @@ export type LocalAction =
 
 /** The source of a member's command line. */
 export type Launch =
-  | { readonly type: "command"; readonly line: string }
-  | { readonly type: "unit" | "manifest"; readonly file: string };
+  { readonly type: "command"; readonly line: string } | { readonly type: "unit" | "manifest"; readonly file: string };
 
 /** The result of a command. `output` contains standard output and standard error. */
 export interface Answer {

@@ -140,7 +140,7 @@ export class StoreWriter implements FinalWriter {
 
   *#errorOf(calls: RewriteCalls<WorkloadMethod>, node: string): Work<WriteError | undefined> {
     const { names, stretch = (idleMs) => idleMs } = this.#world;
-    for (let next = calls.next(); !next.done; ) {
+    for (let next = calls.next(); !next.done;) {
       const { method, name = method } = next.value;
       const result = yield* ask(this.#world, stretch(callMsOf(this.#store.limits)), names.indexOf(node), next.value);
       if ("error" in result) return { name, node, message: result.error.message };

@@ -57,7 +57,7 @@ export function* untilReady(wait: Wait): Work<NotReady | undefined> {
   const { store, file, names, nowMs, later, stretch = (idleMs) => idleMs } = wait;
   const beganMs = nowMs();
   let tellsAtMs = silentMsMax;
-  for (let [step, attempt] = [0, 0]; ; ) {
+  for (let [step, attempt] = [0, 0]; ;) {
     // A server may refuse a write that it has seen, so each attempt has a new value.
     const condition = conditionsOf(wait, attempt === 0 ? "" : `r${attempt}`)[step];
     if (condition === undefined) return undefined;

@@ -39,7 +39,7 @@ function* inTurn(
   { turns, firstSeed, seedStep }: ChosenSearch,
   guest: Campaign["guest"],
 ): Generator<readonly RunTask[]> {
-  for (let seed = firstSeed; ; ) {
+  for (let seed = firstSeed; ;) {
     for (const task of turns) {
       yield [{ ...task, seed, guest }];
       seed += seedStep;

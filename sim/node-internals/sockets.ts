@@ -11,11 +11,7 @@ type Listening = [address: string | null, port: number, family: number, backlog?
 
 /** The results that a handle passes to Node beside its return values. */
 export type StreamField =
-  | "kReadBytesOrError"
-  | "kArrayBufferOffset"
-  | "kBytesWritten"
-  | "kLastWriteWasAsync"
-  | "kLastWriteErr";
+  "kReadBytesOrError" | "kArrayBufferOffset" | "kBytesWritten" | "kLastWriteWasAsync" | "kLastWriteErr";
 
 const call = (holder: object, method: string): void => Reflect.apply(Reflect.get(holder, method), holder, []);
 

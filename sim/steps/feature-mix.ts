@@ -61,7 +61,7 @@ export function* featureSteps<Choose extends { readonly random: Random }, Step>(
   const anyAction = (other: () => Iterable<Step>) => anyOf(mix)?.(choose, other) ?? [];
   // A variation continues directly from the moment that it varies.
   if (performed === 0) for (const { first } of used) yield* first?.(choose) ?? [];
-  for (let left = Math.max(steps / 2, steps - performed); left > 0; ) {
+  for (let left = Math.max(steps / 2, steps - performed); left > 0;) {
     for (const step of anyAction(() => anyAction(() => []))) {
       left -= 1;
       yield step;

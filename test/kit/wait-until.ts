@@ -5,7 +5,7 @@ export const waitMsMax = 240_000;
 
 /** Waits until the condition holds. An asynchronous condition asks another process, so it is checked less often. */
 export async function waitUntil(holds: () => boolean | Promise<boolean>, what: string | (() => string)): Promise<void> {
-  for (const endMs = performance.now() + waitMsMax; performance.now() < endMs; ) {
+  for (const endMs = performance.now() + waitMsMax; performance.now() < endMs;) {
     const answer = holds();
     if (await answer) return;
     await pause(answer instanceof Promise ? 100 : 20);

@@ -54,7 +54,7 @@ describe("the changes of a few keys", () => {
             .changesFrom(revisionOf(from), all)
             .changes.filter(({ keyValue }) => isIn(textOfBytes(keyValue.key)));
           const found: Change[] = [];
-          for (let next = revisionOf(from); next <= store.currentRevision; ) {
+          for (let next = revisionOf(from); next <= store.currentRevision;) {
             const part = store.changesOf(range, next, revisions, bytes);
             if (part === undefined) throw new Error("five keys are not too many");
             expect(part.next).toBeGreaterThan(next);

@@ -155,7 +155,7 @@ class DivergedCluster {
     for (let tick = 0; tick < ticks; tick++) {
       for (const node of nodes) cluster.act(node, (raft) => raft.tick());
       if (tick % 5 === 0) cluster.abortSnapshots(nodes, nodes);
-      for (let isBusy = true; isBusy; ) {
+      for (let isBusy = true; isBusy;) {
         isBusy = false;
         for (const node of nodes) isBusy = cluster.persist(node) || isBusy;
         const message = cluster.inFlight.shift();

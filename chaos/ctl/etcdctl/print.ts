@@ -135,7 +135,7 @@ export const keyValueFields = (keyValue: KeyValue, prefix = ""): string =>
 export function goQuote(bytes: Uint8Array): string {
   let quoted = '"';
   const buffer = Buffer.from(bytes);
-  for (let at = 0; at < buffer.length; ) {
+  for (let at = 0; at < buffer.length;) {
     const length = characterBytes(buffer, at);
     const text = buffer.toString(length === 0 ? "latin1" : "utf8", at, at + Math.max(length, 1));
     const isShown = length > 0 && /^[\p{L}\p{M}\p{N}\p{P}\p{S} ]$/u.test(text);

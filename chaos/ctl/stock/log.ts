@@ -64,7 +64,7 @@ export const paddedHex = (number: number): string => number.toString(16).padStar
 function* recordsOf(path: string, isLast: boolean): Generator<ProtoFields> {
   const bytes = readFileSync(path);
   let checksum = 0;
-  for (let at = 0; at + 8 <= bytes.length; ) {
+  for (let at = 0; at + 8 <= bytes.length;) {
     const length = bytes.readUIntLE(at, 6);
     const end = at + 8 + length + (bytes.readUInt8(at + 7) & 7);
     const record = length === 0 ? undefined : validRecord(bytes.subarray(at + 8, at + 8 + length), checksum);

@@ -82,7 +82,7 @@ function chooseCut(
   const borders = [0];
   let before = 0;
   for (const { bytes, from, to } of unsynced) {
-    for (let at: number | undefined = from; at !== undefined && at < to; ) {
+    for (let at: number | undefined = from; at !== undefined && at < to;) {
       at = frameEnd(bytes, at);
       if (at !== undefined && at <= to) borders.push(before + at - from);
     }

@@ -38,7 +38,7 @@ export class SmallDisks {
     const filler = await open(this.#fillerOf(name), "a");
     let filledBytes = 0;
     try {
-      for (let size = chunk.length; size >= smallestChunkBytes; ) {
+      for (let size = chunk.length; size >= smallestChunkBytes;) {
         const written = await filler.write(chunk, 0, size).then(
           ({ bytesWritten }) => bytesWritten,
           (error: NodeJS.ErrnoException) => {

@@ -75,7 +75,7 @@ export class BudgetWatch {
   }
 
   async #poll(measure: (meter: Meter) => void | Promise<void>): Promise<void> {
-    for (let costMs = 0; !this.exceeded.aborted; ) {
+    for (let costMs = 0; !this.exceeded.aborted;) {
       const pauseMs = Math.min(pacing.maxMs, Math.max(pacing.minMs, pacing.timesCost * costMs));
       await pause(pauseMs, undefined, { signal: this.#closing.signal });
       const beganMs = performance.now();

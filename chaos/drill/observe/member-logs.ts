@@ -91,7 +91,7 @@ export class MemberLogs {
   /** Yields the lines from that offset on, each with the period in which it was written. */
   *#linesOf(member: string, bytes: Buffer, from: number) {
     const marks = this.#marks;
-    for (let [start, next] = [from, 0]; start <= bytes.length; ) {
+    for (let [start, next] = [from, 0]; start <= bytes.length;) {
       const found = bytes.indexOf("\n", start);
       const end = found < 0 ? bytes.length : found;
       while ((marks[next]?.sizes.get(member) ?? Infinity) < end) next += 1;

@@ -50,7 +50,7 @@ async function stuckResponses(
       ),
     );
   let texts = describe();
-  for (let sinceMs = performance.now(); texts.length > 0 && performance.now() < sinceMs + silenceMs; ) {
+  for (let sinceMs = performance.now(); texts.length > 0 && performance.now() < sinceMs + silenceMs;) {
     if (signal.aborted) return [];
     await pause(askEveryMs);
     const before = texts;

@@ -34,7 +34,7 @@ export class Backlog {
 
   #take(bytes: number): Write[] {
     const taken: Write[] = [];
-    for (let leftBytes = bytes; leftBytes > 0; ) {
+    for (let leftBytes = bytes; leftBytes > 0;) {
       const write = this.#writes[this.#position];
       if (write === undefined) break;
       this.#writes[this.#position++] = undefined;

@@ -22,8 +22,7 @@ interface Mark {
 }
 
 export type DirectoryEvidence =
-  | { readonly disk: Exclude<DiskEvidence, "copied"> }
-  | { readonly disk: "copied"; readonly reason: string };
+  { readonly disk: Exclude<DiskEvidence, "copied"> } | { readonly disk: "copied"; readonly reason: string };
 
 /** @param identityPath the member's identity.json, before this start has rewritten it */
 export function examineDirectory(paths: {

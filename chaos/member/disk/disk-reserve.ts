@@ -147,7 +147,7 @@ export class DiskReserve {
     try {
       handle = openSync(this.#file, "w", 0o600);
       const zeros = new Uint8Array(Math.min(this.#reserveBytes, 256 * kib));
-      for (let written = 0; written < this.#reserveBytes; ) {
+      for (let written = 0; written < this.#reserveBytes;) {
         written += writeSync(handle, zeros, 0, Math.min(zeros.length, this.#reserveBytes - written));
       }
       this.#isReserved = true;

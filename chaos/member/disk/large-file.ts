@@ -28,7 +28,7 @@ export class LargeFile {
 
   write(bytes: Uint8Array, position: number): void {
     const handle = this.#openHandle();
-    for (let done = 0; done < bytes.length; )
+    for (let done = 0; done < bytes.length;)
       done += writeSync(handle, bytes, done, bytes.length - done, position + done);
     this.#writtenBytes += bytes.length;
     if (this.#writtenBytes - this.#requestedBytes < bytesPerSync) return;

@@ -91,8 +91,7 @@ export interface MemberFlags extends MemberSources {
 export const peerTimeoutLeastMs = 5_000;
 
 export type FlagsRead =
-  | { readonly kind: "start"; readonly flags: MemberFlags; readonly warnings: readonly string[] }
-  | FlagsEnd;
+  { readonly kind: "start"; readonly flags: MemberFlags; readonly warnings: readonly string[] } | FlagsEnd;
 
 export function readFlags(argv: readonly string[], environment: Environment, version: readonly string[]): FlagsRead {
   try {

@@ -23,7 +23,7 @@ export class LineFile {
   write(line: string): void {
     const bytes = Buffer.from(this.#isTorn ? `\n${line}` : line);
     const deadlineMs = performance.now() + (this.#isStuck ? 0 : fullPipeMs);
-    for (let written = 0; written < bytes.length; ) {
+    for (let written = 0; written < bytes.length;) {
       try {
         written += writeSync(this.handle, bytes, written);
       } catch (error) {

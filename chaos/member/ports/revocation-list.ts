@@ -65,7 +65,7 @@ function addSerials(bytes: Buffer, serials: Set<string>): Date | undefined {
     const element = next();
     if (element.tag === tags.utcTime || element.tag === tags.generalizedTime) nextUpdate = timeOf(bytes, element);
     if (element.tag !== tags.sequence) continue;
-    for (let at = element.from; at < element.to; ) {
+    for (let at = element.from; at < element.to;) {
       const entry = elementAt(bytes, at, element.to, tags.sequence);
       const serial = elementAt(bytes, entry.from, entry.to, tags.integer);
       serials.add(serialText(bytes.toString("hex", serial.from, serial.to)));

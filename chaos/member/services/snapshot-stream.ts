@@ -59,7 +59,7 @@ class Responses {
 
   add(bytes: Uint8Array): void {
     this.#hash.update(bytes);
-    for (let at = 0; at < bytes.length; ) {
+    for (let at = 0; at < bytes.length;) {
       const part = bytes.subarray(at, at + blobBytes - this.#blobUsed);
       this.#blob.set(part, this.#blobUsed);
       this.#blobUsed += part.length;

@@ -16,7 +16,7 @@ export function readLines(stream: Readable, onLine: (line: string) => void): voi
     lengthBytes = 0;
   };
   stream.on("data", (bytes: Buffer) => {
-    for (let from = 0; from < bytes.length; ) {
+    for (let from = 0; from < bytes.length;) {
       const found = bytes.indexOf(lineFeed, from);
       const to = found < 0 ? bytes.length : found;
       if (lengthBytes < lineBytesMax) bytes.copy(line, lengthBytes, from, to);

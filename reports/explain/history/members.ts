@@ -8,14 +8,7 @@ import { isPolled, pollLagMsMax, startsAsFollower } from "./polled-roles.ts";
 import type { ShownEvent } from "./shown-history.ts";
 
 export type MemberState =
-  | "unseen"
-  | "unreachable"
-  | "follower"
-  | "preCandidate"
-  | "candidate"
-  | "leader"
-  | "down"
-  | "paused";
+  "unseen" | "unreachable" | "follower" | "preCandidate" | "candidate" | "leader" | "down" | "paused";
 
 export interface MemberSpan {
   readonly fromMs: number;

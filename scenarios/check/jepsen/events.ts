@@ -120,7 +120,7 @@ export class EdnEvents implements RecordReader {
     let typeName: string | undefined;
     let isFinal = false;
     let timeNs: number | undefined;
-    for (reader.at++; reader.hasItem(closeMap); ) {
+    for (reader.at++; reader.hasItem(closeMap);) {
       const name = this.#keyword();
       if (reader.peek() === closeMap) throw new FormatError(line, "a value for every key of the map");
       if (name === ":process") process = reader.value(true);

@@ -72,7 +72,7 @@ export class SmallestPlan<Kind> {
 
   /** A removal can make other parts removable, so the passes are repeated until none of them changes the plan. */
   *repeat(...passes: readonly ((smallest: SmallestPlan<Kind>) => Attempts<Kind, unknown>)[]): Attempts<Kind> {
-    for (let before: Kind | undefined; this.plan !== before; ) {
+    for (let before: Kind | undefined; this.plan !== before;) {
       before = this.plan;
       for (const pass of passes) yield* pass(this);
     }

@@ -29,7 +29,7 @@ export class ContentsMask {
   /** Only the files that a run has read count, so its output does not depend on earlier runs. */
   apply(output: string, wasRead: (file: string) => boolean): string {
     let masked = "";
-    for (let at = 0; at < output.length; ) {
+    for (let at = 0; at < output.length;) {
       let length = 0;
       for (const { text, file } of this.#quotes.get(output.slice(at, at + lengthsMin.value)) ?? [])
         if (text.length > length && output.startsWith(text, at) && wasRead(file)) length = text.length;

@@ -119,7 +119,7 @@ function answerOfHeaders(block: string): Answer {
 /** Source: RFC 9113 §4.1. */
 function framesIn(text: string): { readonly type: number; readonly flags: number; readonly body: string }[] {
   const frames: ReturnType<typeof framesIn> = [];
-  for (let at = 0; at + frameHeaderBytes <= text.length; ) {
+  for (let at = 0; at + frameHeaderBytes <= text.length;) {
     const byte = (offset: number): number => text.charCodeAt(at + offset);
     const end = at + frameHeaderBytes + ((byte(0) << 16) | (byte(1) << 8) | byte(2));
     frames.push({ type: byte(3), flags: byte(4), body: text.slice(at + frameHeaderBytes, end) });

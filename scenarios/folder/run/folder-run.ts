@@ -453,7 +453,7 @@ export class FolderRun implements OwnLoad {
   }
 
   *#sleepUntil(plannedMs: number): Work {
-    for (let lagMs = -1; lagMs < this.#lagMs; ) {
+    for (let lagMs = -1; lagMs < this.#lagMs;) {
       lagMs = this.#lagMs;
       yield* sleep(this.#world.later, Math.max(0, plannedMs + lagMs - this.#world.nowMs()));
     }

@@ -218,7 +218,7 @@ export class Services {
     yield* this.#awaitTimeouts();
     const healthy = new Set<string>();
     // A service may end until another one is healthy, so each newly healthy one gives it further starts.
-    for (let known = -1; known < healthy.size; ) {
+    for (let known = -1; known < healthy.size;) {
       known = healthy.size;
       // A service in a long pause would seem to stay up.
       for (const [name, { dueMs }] of this.#loops) if (dueMs > this.#world.nowMs() + restartMs) this.#restart(name);
@@ -258,7 +258,7 @@ export class Services {
   /** Waits until no service has ended for `startMs`. */
   *#stayUp(): Work<readonly ServiceEnd[]> {
     const { services, startMs } = this.#folder;
-    for (let seen = -1; services.length > 0 && seen < this.#ends.length && this.#looping.length === 0; ) {
+    for (let seen = -1; services.length > 0 && seen < this.#ends.length && this.#looping.length === 0;) {
       seen = this.#ends.length;
       yield* sleep(this.#world.later, startMs + restartMs);
     }

@@ -16,7 +16,7 @@ const probeGapMs = 1_000;
 const gapAround = (random: Random, meanMs: number): number => random.below(Math.max(1, Math.round(2 * meanMs))) + 1;
 
 export function* evenCallTimes(context: GenerationContext, gapMs: number, random: Random): Generator<number> {
-  for (let atMs = 0; ; ) {
+  for (let atMs = 0; ;) {
     atMs += gapAround(random, atMs < context.safetyMs ? gapMs : gapMs * quietFactor);
     if (atMs >= context.callsUntilMs) return;
     yield atMs;

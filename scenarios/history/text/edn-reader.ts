@@ -159,7 +159,7 @@ export class EdnReader {
 
   /** Old releases of Clojure print an object as #<Class text>. It becomes the symbol #object. */
   #unreadable(keeps: boolean): EdnValue {
-    for (let depth = 0; this.at < this.#end; ) {
+    for (let depth = 0; this.at < this.#end;) {
       const character = this.#text[this.at++];
       if (character === "\n") this.line++;
       else if (character === "<") depth++;

@@ -24,7 +24,7 @@ function storm(scene: Scene): Step[] {
   const names = moveShares.filter((name) => !lacking.includes(name));
   const syncMs = oneOf(random, [0, 0, unitMs >> 7, unitMs >> 6]);
   const steps: Step[] = syncMs === 0 ? [] : members.map((name) => at(scene.fromMs).slowDisk(name, syncMs));
-  for (let ms = scene.fromMs; ms < scene.untilMs; ) {
+  for (let ms = scene.fromMs; ms < scene.untilMs;) {
     // Users often state a `failoverMs` of several elections.
     const failoverMs = oneOf(random, [unitMs, unitMs, unitMs, unitMs >> 1]);
     const [name = "leaderAway"] = someOf(random, names, 1);

@@ -66,8 +66,7 @@ type Limits = typeof limitsOfRun;
 type Rules = { readonly [name: string]: Rule };
 /** A violation has the whole state. */
 type Searched =
-  | Exclude<ModelVerdict, { verdict: "unknown" }>
-  | { readonly verdict: "unknown"; readonly bound: keyof Limits };
+  Exclude<ModelVerdict, { verdict: "unknown" }> | { readonly verdict: "unknown"; readonly bound: keyof Limits };
 
 /**
  * @param all in the order of their calls, without those that failed

@@ -174,7 +174,7 @@ export class ServiceSearch {
   async *#follow(agenda: ServiceAgenda, firstSeeds: number[]): Runs {
     const { extent } = this.#runs;
     const isDefault = Number.isFinite(extent.left);
-    for (let made = 0; ; ) {
+    for (let made = 0; ;) {
       const count = Math.min(isDefault ? portions.defaultMax : portions.max, Math.max(portions.first, made));
       const hasFirstLosses = agenda.firstLosses > 0;
       if (firstSeeds.length > 0 && !hasFirstLosses)

@@ -60,9 +60,7 @@ export interface GuestHeap {
 
 /** Something that a process keeps open. A native guest gives only the path of a file, or a name for its kind. */
 export type HeldDescriptor =
-  | Descriptor
-  | { readonly type: "path"; readonly path: string }
-  | { readonly type: "other"; readonly name: string };
+  Descriptor | { readonly type: "path"; readonly path: string } | { readonly type: "other"; readonly name: string };
 
 /** A running program. The optional members are abilities that only some kinds of guests have. */
 export interface GuestProcess {

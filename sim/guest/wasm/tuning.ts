@@ -199,7 +199,7 @@ class Rewriter {
   }
 
   #skipNumbers(count: number): void {
-    for (let left = count; left > 0; ) if (this.#byte() < 0x80) left -= 1;
+    for (let left = count; left > 0;) if (this.#byte() < 0x80) left -= 1;
   }
 
   #skip(bytes: number): void {

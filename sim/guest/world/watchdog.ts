@@ -48,7 +48,7 @@ export function advance(world: Watched, limitMs = stepMsMax): string | undefined
   let goesOn = true;
   const portion = (): void => {
     world.reportProgress?.();
-    for (const untilMs = realNowMs() + portionMs; goesOn && realNowMs() < untilMs; ) goesOn = world.step();
+    for (const untilMs = realNowMs() + portionMs; goesOn && realNowMs() < untilMs;) goesOn = world.step();
   };
   const limits = { cpuMs: limitMs + portionMs, realMs: blockedMsMax };
   // A step may rest at a breakpoint for any time.

@@ -121,7 +121,7 @@ function checkLostLeader({ cluster, leader, follower, random }: Working): void {
     // At least one voter does not hear the leader, so that it can campaign.
     cluster.network.cut(leader, follower);
   } else partition(cluster, cutOff);
-  for (const endTick = leader.ticks + 2 * electionTicks; leader.ticks <= endTick && leader.isLeader; ) {
+  for (const endTick = leader.ticks + 2 * electionTicks; leader.ticks <= endTick && leader.isLeader;) {
     runRounds(cluster, 1);
     cluster.read(leader);
     // Without check-quorum, a leader that can only send keeps the member with the longest log as its follower forever.

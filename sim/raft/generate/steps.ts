@@ -60,7 +60,7 @@ export function* generateSteps(cluster: RaftCluster, random: Random, hasEnded: (
 
   let moment = history.lastMoment;
   // Steps count too, so that the run also ends if no member can start.
-  for (let steps = 0, end = cluster.events + length; steps < length && cluster.events < end && !hasEnded(); ) {
+  for (let steps = 0, end = cluster.events + length; steps < length && cluster.events < end && !hasEnded();) {
     const position = choose.below(totalWeight);
     if (position >= actionsWeight) yield* itemAt(episodes, position - actionsWeight)?.(choose) ?? [];
     else {

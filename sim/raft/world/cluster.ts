@@ -114,7 +114,7 @@ export class RaftCluster implements SharedState {
   /** With `clocks`, the members whose ticks are due earlier tick first. */
   tick(member: Member): void {
     if (!this.setup.clocks) this.clocks.advance(member, 1);
-    for (let next: Member | undefined; next !== member; ) {
+    for (let next: Member | undefined; next !== member;) {
       next = this.setup.clocks ? this.clocks.advanceToNext() : member;
       if (next.process === undefined) continue;
       this.tracer?.line(...act(next.name, `ticks`, { isRoutine: true }));

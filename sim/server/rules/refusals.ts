@@ -10,8 +10,7 @@ import type { Exchange } from "./exchange.ts";
 
 /** A write, including a login; a read; or a stream with that many requests. */
 export type Refused =
-  | { readonly type: "write" | "read"; readonly sent: Sent }
-  | { readonly type: "stream"; readonly requests: number };
+  { readonly type: "write" | "read"; readonly sent: Sent } | { readonly type: "stream"; readonly requests: number };
 
 /** A member may delay a call for this long without a cause, for example to batch its work. */
 const patienceMs = 1_400;

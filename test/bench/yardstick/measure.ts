@@ -38,12 +38,12 @@ export async function measure(
   }
 
   const warmUp = simulator.search(1);
-  for (const untilS = cpuS() + warmUpS; cpuS() < untilS; ) await warmUp();
+  for (const untilS = cpuS() + warmUpS; cpuS() < untilS;) await warmUp();
 
   const rows: Row[] = [];
   for (const firstSeed of firstSeeds) {
     const next = simulator.search(firstSeed);
-    for (let usedS = 0; usedS < searchS; ) {
+    for (let usedS = 0; usedS < searchS;) {
       const beforeS = cpuS();
       const outcome = await next();
       const row = await rowOf(outcome, cpuS() - beforeS);

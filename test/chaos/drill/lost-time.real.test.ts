@@ -44,7 +44,7 @@ const excuse = (checks: readonly CheckResult[], lostMs: readonly (number | undef
 
 test("a process whose timers fire late reports a busy machine", async () => {
   const meter = new LostTime();
-  for (const untilMs = performance.now() + 150; performance.now() < untilMs; );
+  for (const untilMs = performance.now() + 150; performance.now() < untilMs;);
   await pause(1);
   meter.close();
   expect(whyTooBusy(meter.samples)).toMatch(/^this machine was too busy: one percent .* more than \d+ ms late/);

@@ -20,7 +20,7 @@ const ctl = (...args: string[]) => ctlV2("-C", urls.join(","), ...args);
 test("clients of all members lose no increment, and their in-order keys ascend", async () => {
   await ctl("set", "/counter", "0");
   const client = async (url: string): Promise<void> => {
-    for (let done = 0; done < 15; ) {
+    for (let done = 0; done < 15;) {
       const { value, modifiedIndex } = (await ask(url, "GET /keys/counter")).node ?? { modifiedIndex: 1 };
       const { status } = await ask(url, `PUT /keys/counter value=${Number(value) + 1}&prevIndex=${modifiedIndex}`);
       if (status === 200) done++;

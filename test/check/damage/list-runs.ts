@@ -48,7 +48,7 @@ export function listRun(seed: number, promises: ListPromises): Subject {
     const clients = nodes.map(function* (node) {
       for (let left = count; left > 0; left--) yield* call(node, phase);
     });
-    for (const open = new Set(clients); open.size > 0; ) {
+    for (const open = new Set(clients); open.size > 0;) {
       const next = random.pick([...open]);
       if (next.next().done) open.delete(next);
     }

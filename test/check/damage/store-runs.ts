@@ -73,7 +73,7 @@ export function storeRun(seed: number, hasStaleReads: boolean): Subject {
   ] as const) {
     record({ type: "phase", atMs: 0, phase });
     const open = new Set<Generator<void, void>>();
-    for (let left = count; left > 0 || open.size > 0; ) {
+    for (let left = count; left > 0 || open.size > 0;) {
       const begins = left > 0 && open.size < callsMax && (open.size === 0 || random.percent(30));
       const next = begins ? call(phase === "liveness") : random.pick([...open]);
       if (begins) left--;

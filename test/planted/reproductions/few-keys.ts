@@ -16,7 +16,7 @@ export function reproduce(): void {
   const { store } = member.machine;
   const keys = { from: "hot", to: "n" };
   let changes = 0;
-  for (let next = revisionOf(1); next <= store.currentRevision; ) {
+  for (let next = revisionOf(1); next <= store.currentRevision;) {
     const part = store.changesOf(keys, next, 5_000, 1_000_000);
     changes += part?.changes.length ?? 0;
     next = part?.next ?? revisionOf(next + 1);

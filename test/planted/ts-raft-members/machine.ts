@@ -5,8 +5,7 @@
 import { createHash } from "node:crypto";
 
 export type Command =
-  | { readonly op: "put"; readonly key: string; readonly value: string }
-  | { readonly op: "get"; readonly key: string };
+  { readonly op: "put"; readonly key: string; readonly value: string } | { readonly op: "get"; readonly key: string };
 export type Pairs = readonly (readonly [key: string, value: string])[];
 export interface Answer {
   readonly out?: string | undefined;

@@ -115,7 +115,7 @@ function passedOnLinux(name: string, suite: Suite): readonly string[] {
 /** Yields each test that does not pass, with the reason. */
 function* failuresAsGuest(suite: Suite, tests: readonly string[]): Generator<string> {
   for (const [test, why] of leftOut) if (tests.includes(test)) yield `${test}: ${why}`;
-  for (let open = tests.filter((test) => !leftOut.has(test)); open.length > 0; ) {
+  for (let open = tests.filter((test) => !leftOut.has(test)); open.length > 0;) {
     const batch = suite.isSequential ? open : open.slice(0, 1);
     let calls = 0;
     const onCall = (): void => {

@@ -84,7 +84,7 @@ test.each<[string, (again: () => void) => unknown]>([
 
 test("a loop that polls the clock is named with its place", async () => {
   const polls = simulate(one, () => {
-    for (const endMs = Date.now() + 1_000; Date.now() < endMs; );
+    for (const endMs = Date.now() + 1_000; Date.now() < endMs;);
   });
   await expect(polls).rejects.toThrow(/without waiting at .*sandbox\.real\.test\.ts:\d+.*sleep in loops/);
 });

@@ -59,7 +59,7 @@ class JsonText {
   #packed(field: DescField): void {
     const length = Number(this.#varint());
     const values: string[] = [];
-    for (const end = this.#at + length; this.#at < end; ) values.push(this.#value(field));
+    for (const end = this.#at + length; this.#at < end;) values.push(this.#value(field));
     this.#text += values.join(",");
   }
 

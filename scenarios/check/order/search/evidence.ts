@@ -165,7 +165,7 @@ class Reduction {
   /** Tries to remove candidates in chunks that become smaller. */
   #removeChunks(isCandidate: (item: Item) => boolean): void {
     let candidates = this.#items.filter(isCandidate);
-    for (let size = Math.ceil(candidates.length / 2); size > 0 && this.#stepsLeft > 0; ) {
+    for (let size = Math.ceil(candidates.length / 2); size > 0 && this.#stepsLeft > 0;) {
       for (let end = candidates.length; end > 0 && this.#stepsLeft > 0; end -= size) {
         const chunk = new Set(candidates.slice(Math.max(0, end - size), end));
         const rest = this.#withFoundWrites(this.#items.filter((item) => !chunk.has(item)));

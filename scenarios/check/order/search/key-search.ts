@@ -255,7 +255,7 @@ class KeySearch {
 
   /** Places answered operations that change nothing, because an early place for them never prevents another order. */
   #placeIdle(state: number): void {
-    for (let again = true; again; ) {
+    for (let again = true; again;) {
       again = false;
       const limit = this.#limit();
       for (let index = this.#byCall.first; index >= 0; index = this.#byCall.after(index)) {

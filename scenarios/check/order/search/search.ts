@@ -196,7 +196,7 @@ class Search {
    * needed later.
    */
   #placeIdle(state: number): void {
-    for (let again = true; again; ) {
+    for (let again = true; again;) {
       again = false;
       const limit = this.#limit();
       for (let at = this.#firstCertain; at < this.#certain.length; at++) {

@@ -83,7 +83,7 @@ export class Chooser {
 
   /** Takes an option of the choice, or changes a guess that prevents that. Returns a refutation if no order exists. */
   decide(first: Choice): Refutation | undefined {
-    for (let choice = first; choice.premise === undefined || isTaken(choice.premise); ) {
+    for (let choice = first; choice.premise === undefined || isTaken(choice.premise);) {
       const refutation = this.#tryOptions(choice);
       if (refutation === undefined || refutation.guesses.length === 0) return refutation;
       for (const guess of refutation.guesses) guess.refutations.push(refutation);

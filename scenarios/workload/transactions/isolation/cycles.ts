@@ -101,7 +101,7 @@ export class CycleSearch {
         if (lows[state] !== numbers[state]) continue;
         const isCycle = open.at(-1) !== state;
         hasCycle ||= isCycle;
-        for (let member = none; member !== state; ) {
+        for (let member = none; member !== state;) {
           member = open.pop() ?? state;
           lows[member] = finished;
           if (isCycle) components[member] = state;

@@ -153,7 +153,7 @@ export class PointOrder<Added extends Arrow> {
 
   #wayOf({ from, to }: Arrow): (Added | number)[] {
     const way: (Added | number)[] = [];
-    for (let point = from; point !== to; ) {
+    for (let point = from; point !== to;) {
       const exit = itemAt(this.#exits, point);
       way.push(typeof exit === "number" ? itemAt(this.#points.edges, exit) : exit);
       point = typeof exit === "number" ? itemAt(this.#points.tos, exit) : exit.to;

@@ -306,7 +306,7 @@ export class Network {
     const portOf = (count: number): number => firstFreePort + (count % freePorts);
     const isBound = (port: number): boolean => this.listeners.has(port) || this.datagramPorts.has(port);
     let used = this.#usedPorts.get(counter) ?? 0;
-    for (const last = used + freePorts; used < last && isBound(portOf(used)); ) used += 1;
+    for (const last = used + freePorts; used < last && isBound(portOf(used));) used += 1;
     this.#usedPorts.set(counter, used + 1);
     return portOf(used);
   }

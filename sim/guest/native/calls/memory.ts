@@ -91,7 +91,7 @@ export const memoryCalls: Calls = {
     const gap = checkMapped(caller, at, length);
     if (!(flags & waitsForSync)) announceStores("msync", caller.process.space.sharedAt(at)?.file);
     // The range may cover several mappings.
-    for (let next = at; flags & waitsForSync && next < at + length; ) {
+    for (let next = at; flags & waitsForSync && next < at + length;) {
       const region = caller.process.space.sharedAt(next);
       if (region === undefined) break;
       const end = Math.min(roundUp(at + length), region.at + roundUp(region.sizeBytes));

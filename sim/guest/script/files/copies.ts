@@ -65,7 +65,7 @@ function* unlessMissing(look: () => unknown): Steps<Stats | undefined> {
 export async function cp(from: PathLike, to: PathLike, options: CopyOptions = {}): Promise<void> {
   const call: Call = (name, ...given) => Reflect.apply(Object(fs.promises[name]), undefined, given);
   const steps: Generator = copy(call, pathTextOf(from), pathTextOf(to), options);
-  for (let step = steps.next(); !step.done; )
+  for (let step = steps.next(); !step.done;)
     step = await Promise.resolve(step.value).then(
       (value) => steps.next(value),
       (error) => steps.throw(error),
@@ -78,6 +78,6 @@ export const copyFunctions = {
   cpSync(from: PathLike, to: PathLike, options: CopyOptions = {}): void {
     const call: Call = (name, ...given) => Reflect.get(fs, `${name}Sync`)(...given);
     const steps: Generator = copy(call, pathTextOf(from), pathTextOf(to), options);
-    for (let step = steps.next(); !step.done; ) step = steps.next(step.value);
+    for (let step = steps.next(); !step.done;) step = steps.next(step.value);
   },
 };

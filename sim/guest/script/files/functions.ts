@@ -66,7 +66,7 @@ function contentFunctionsOf(calls: FileCalls): Record<string, FileFunction> {
   function* writeAll(file: string | number, data: string | Uint8Array, flags: number, mode: number): Steps {
     const fd = typeof file === "number" ? file : yield* calls.open(file, flags, mode);
     try {
-      for (let rest = Buffer.from(data); rest.length > 0; ) rest = rest.subarray(yield* calls.write(fd, rest));
+      for (let rest = Buffer.from(data); rest.length > 0;) rest = rest.subarray(yield* calls.write(fd, rest));
     } catch (thrown) {
       throw inCall("write", thrown);
     } finally {

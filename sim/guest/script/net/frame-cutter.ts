@@ -26,7 +26,7 @@ export class FrameCutter {
   cut(bytes: Uint8Array): Uint8Array[] {
     const pieces: Uint8Array[] = [];
     let from = 0;
-    for (let at = 0; at < bytes.length; ) {
+    for (let at = 0; at < bytes.length;) {
       const count = this.#passed < keptBytes ? 1 : Math.min(this.#frameBytes - this.#passed, bytes.length - at);
       if (this.#passed >= 0 && this.#passed < keptBytes) this.#start[this.#passed] = bytes[at] ?? 0;
       this.#passed += count;

@@ -60,7 +60,7 @@ function* sizedMessages(body: Buffer): Generator<Located, undefined> {
 /** A record is a heartbeat of the stream (0), entries that continue the previous message (1), or a whole message (2). */
 function* appends(body: Buffer): Generator<Located> {
   let previous: RaftMessage | undefined;
-  for (let at = 0; at < body.length; ) {
+  for (let at = 0; at < body.length;) {
     const type = body[at++];
     if (type === 0) continue;
     const start = at;

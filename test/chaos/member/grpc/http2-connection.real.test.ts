@@ -164,7 +164,7 @@ interface Seen {
 
 function framesOf(bytes: Buffer): Seen[] {
   const frames: Seen[] = [];
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const length = bytes.readUIntBE(at, 3);
     const payload = bytes.subarray(at + 9, at + 9 + length);
     frames.push({ type: bytes[at + 3] ?? 0, flags: bytes[at + 4] ?? 0, streamId: bytes.readUInt32BE(at + 5), payload });

@@ -50,7 +50,7 @@ export class OtherWriters {
   async close(): Promise<OtherWrites> {
     const { newestRevision } = this.#scope;
     const isBehind = (): boolean => this.#revision < newestRevision && !this.#wasCompacted;
-    for (let silentMs = 0; isBehind() && silentMs <= streamMs; ) {
+    for (let silentMs = 0; isBehind() && silentMs <= streamMs;) {
       const before = this.#revision;
       await pause(retryMs);
       silentMs = this.#revision === before ? silentMs + retryMs : 0;

@@ -122,7 +122,7 @@ const decodedAt = (code: Buffer, offset: number): Decoded =>
 /** Takes all bytes for instructions. */
 function sweep(code: Buffer, start: number): readonly Decoded[] {
   const all: Decoded[] = [];
-  for (let offset = start; offset < start + code.length; ) {
+  for (let offset = start; offset < start + code.length;) {
     const instruction = decodedAt(code.subarray(offset - start), offset);
     all.push(instruction);
     offset = instruction.end;
