@@ -3,6 +3,7 @@
  * `getconf` to learn about their computer, and do without the answer. Source: the behaviour of Node after ENOENT.
  */
 
+import { ChildProcess } from "node:child_process";
 import { EventEmitter } from "node:events";
 import process from "node:process";
 import { PassThrough } from "node:stream";
@@ -54,7 +55,7 @@ export function childProcessesOf(owner: ScriptProcess): object {
   function execFile(command: Command, done: Done | undefined): EventEmitter {
     const { file, args, options } = command;
     const cmd = options.shell ? args.at(-1) : [file, ...args].join(" ");
-    const error = Object.assign(errorOf(command, "spawn"), { cmd });
+    const error = Object.assign(errorOf(command, "spawn"), { cmd, ...timeoutFields });
     const output = options.encoding === "buffer" || options.encoding === null ? Buffer.alloc(0) : "";
     return childOf(owner, command, error).on("error", () => done?.(error, output, output));
   }
@@ -84,6 +85,8 @@ export function childProcessesOf(owner: ScriptProcess): object {
 
 /** Node has changed this value. */
 const noOutput = Number.parseInt(process.versions.node, 10) < 22 ? null : undefined;
+/** Only later releases of Node 26 have this field. */
+const timeoutFields = "timedOut" in new ChildProcess() ? { timedOut: false } : {};
 
 const isCallback = (given: unknown): given is Done => typeof given === "function";
 
@@ -115,7 +118,7 @@ function childOf(owner: ScriptProcess, { file, args, options }: Command, error: 
   const [stdin, stdout, stderr] = streams;
   const exitCode = statusOf("ENOENT");
   const child = Object.assign(new EventEmitter(), {
-    ...{ pid: undefined, connected: false, killed: false, exitCode: null, signalCode: null },
+    ...{ pid: undefined, connected: false, killed: false, exitCode: null, signalCode: null, ...timeoutFields },
     ...{ spawnfile: file, spawnargs: [file, ...args], stdin, stdout, stderr, stdio: streams },
     ...{ kill: () => false, ref: () => undefined, unref: () => undefined },
   });
