@@ -60,5 +60,5 @@ test("a pause that the port shows takes the quorum", async () => {
 test("a long pause that a proxy hides is unknown", async () => {
   const { code, stderr, verdict } = await drillPause(15, "proxy");
   expect({ code, verdict }, stderr).toEqual({ code: 1, verdict: "unknown" });
-  expect(stderr).toContain("longer than a failover explains");
+  expect(stderr).toContain("longer than the 10.0 s that a failover explains");
 });

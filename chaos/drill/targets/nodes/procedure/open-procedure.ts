@@ -73,20 +73,23 @@ export async function openProcedure(
       if (last !== undefined) voters.add(last.members);
       const comparison = tests && last ? compareWithStart(tests.start, last) : comparisonOfStore(file, cycle);
       const { reads, denials } = observer;
+      const electionsMs = serviceLimitMsOf(service);
       const found = quorumLossesOf({
         nodes: file.nodes.map((node, at) => {
           const own = away[at];
           assert(own !== undefined, "each node has its absences");
           return { name: node.name, serves: observer.of(node).serves, ...own };
         }),
-        ...{ voters: voters.samples, period, electionsMs: serviceLimitMsOf(service) },
+        ...{ voters: voters.samples, period, electionsMs },
         calls: service.readsNeedMajority
           ? { type: "reads", reads, deniedMs: denials.map(({ atMs }) => atMs) }
           : { type: "writes", writes: writes() },
       });
       const losses = found.losses.map(lossText);
       const unproven = unprovenTexts(found.unproven);
-      const unseen = found.unseen.map((it) => unseenText(it, denials.find(({ atMs }) => atMs > it.fromMs)?.reason));
+      const unseen = found.unseen.map((it) =>
+        unseenText(it, electionsMs, denials.find(({ atMs }) => atMs > it.fromMs)?.reason),
+      );
       const { end, problem } = cycle;
       const nodeOf = (node: Node) => {
         const [{ name, endpoint }, serves] = [node, !cycle.isAway(node.name)];

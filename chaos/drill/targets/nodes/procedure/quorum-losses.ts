@@ -195,10 +195,10 @@ export function lossText({ fromMs, toMs, silent }: QuorumLoss): string {
 }
 
 /** @param denial why the cluster has refused the drill's user in that time */
-export function unseenText({ fromMs, toMs }: Period, denial: string | undefined): string {
+export function unseenText({ fromMs, toMs }: Period, electionsMs: number, denial: string | undefined): string {
   const length = secondsText(toMs - fromMs);
   return denial === undefined
-    ? `the cluster took no write for ${length}, longer than a failover explains, and its ports do not show whether it had a quorum; read the servers' logs, and raise the store file's failoverMs if its failovers take that long`
+    ? `the cluster took no write for ${length}, longer than the ${secondsText(electionsMs)} that a failover explains, and its ports do not show whether it had a quorum; read the servers' logs, and if its failovers take that long, raise failoverMs in your store file or in a copy of the built-in one`
     : `the drill could not see the quorum for ${length}, because the cluster refused its user (${denial}); give it a user that the command does not change`;
 }
 
