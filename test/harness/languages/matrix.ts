@@ -35,7 +35,7 @@ const buildC: NonNullable<Toolchain["build"]> = (output, sanitizer) =>
 const toolchains: { readonly [Name in Language]: Toolchain } = {
   C: { tool: "gcc", build: buildC },
   "C++": { tool: "g++", build: buildC },
-  Rust: { tool: "rustc", build: (output) => ["--edition=2021", "-g", "-o", output, source("server.rs")] },
+  Rust: { tool: "rustc", build: (output) => ["--edition=2024", "-g", "-o", output, source("server.rs")] },
   Go: {
     tool: "go",
     build: (output, sanitizer) => ["build", `-race=${sanitizer !== undefined}`, "-o", output, source("server.go")],

@@ -7,7 +7,7 @@ use std::{env, fs, process, thread};
 const SIGTERM: i32 = 15;
 static HAS_MISBEHAVED: AtomicBool = AtomicBool::new(false);
 
-extern "C" {
+unsafe extern "C" {
     fn signal(number: i32, handler: extern "C" fn(i32)) -> usize;
 }
 
