@@ -3,7 +3,7 @@
 #   docker build -t faultline .
 #   docker run -p 127.0.0.1:2379:2379 -v faultline:/var/lib/faultline faultline
 
-FROM node:24-bookworm-slim AS build
+FROM node:26-bookworm-slim AS build
 WORKDIR /opt/faultline
 COPY package*.json ./
 # The script "prepare" needs the compiler, which this stage does not have. Without a lock file, npm would look up
@@ -18,6 +18,8 @@ RUN find . -type f \( -name '*.map' -o -name '*.d.ts' \) -delete \
 # The member needs glibc 2.34 or later, and neither npm nor a compiler.
 FROM debian:bookworm-slim
 COPY --from=build /usr/local/bin/node /usr/local/bin/node
+# Node needs this library, which the Debian image lacks.
+COPY --from=build /usr/lib/*-linux-gnu/libatomic.so.1* /usr/lib/
 COPY --from=build /opt/faultline /opt/faultline
 COPY --from=build /opt/lib /opt/lib
 COPY --from=build /opt/bin /opt/bin

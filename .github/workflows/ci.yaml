@@ -44,7 +44,7 @@ jobs:
         include:
           - { name: macOS, os: macos-latest, members: true }
           - { name: Windows, os: windows-latest, members: false }
-          - { name: Alpine, os: ubuntu-latest, container: "node:24-alpine", members: true }
+          - { name: Alpine, os: ubuntu-latest, container: "node:26-alpine", members: true }
     name: ${{ matrix.name }}
     runs-on: ${{ matrix.os }}
     container: ${{ matrix.container }}
@@ -53,7 +53,7 @@ jobs:
       - uses: actions/checkout@v5
       - uses: actions/setup-node@v5
         if: ${{ !matrix.container }}
-        with: { node-version: 24 }
+        with: { node-version: 26 }
       - run: npm ci
       - run: node dist/faultline.js sim --seeds 100 --verify
       - run: node dist/faultline.js sim steady --seed 1 --out reports/out

@@ -10,7 +10,7 @@ variables:
   # Names or --from FILE. Empty: all built-in scenarios.
   SCENARIOS: ""
 default:
-  image: node:24
+  image: node:26
   before_script: [npm ci]
 
 shard:

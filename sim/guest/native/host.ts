@@ -21,7 +21,7 @@ export interface HostFacts extends Pick<NodeJS.Process, "platform" | "arch"> {
 }
 
 /** The second volume hides the native libraries that npm has installed for macOS. The third keeps the reports. */
-export const containerCommand = `docker run --rm -it -v "$PWD:/work" -v /work/node_modules -v /tmp/faultline:/tmp/faultline -e TMPDIR=/tmp/faultline -w /work node:24 sh -c 'npm install && npx faultline "$@"' sh ARGUMENTS`;
+export const containerCommand = `docker run --rm -it -v "$PWD:/work" -v /work/node_modules -v /tmp/faultline:/tmp/faultline -e TMPDIR=/tmp/faultline -w /work node:26 sh -c 'npm install && npx faultline "$@"' sh ARGUMENTS`;
 /** For the shell that `wsl` opens. The shells of Windows would treat the quotes of the arguments differently. */
 export const wslCommand = "npm install && npx faultline ARGUMENTS";
 

@@ -26,7 +26,7 @@ lab_make() {
     eatmydata apt-get install -y --no-install-recommends linux-image-cloud-amd64 tiny-initramfs \
       systemd-sysv dbus openssh-server nftables iproute2 procps openssl curl etcd-server etcd-client \
       sudo docker.io docker-cli docker-buildx apparmor ufw fish systemd-timesyncd zookeeperd \
-      podman netavark crun iptables
+      podman netavark crun iptables libatomic1
     apt-get clean
     systemctl disable etcd docker docker.socket containerd systemd-timesyncd
     useradd --system faultline

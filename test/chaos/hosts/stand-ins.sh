@@ -2,8 +2,8 @@
 # Gives machine 1 of lab.sh what a user gets from registries, which that machine cannot reach. Its Docker must run.
 #   debian:bookworm-slim             a minimal Debian 12 from debootstrap, without documentation, and with the libraries
 #                                    of a Node from conda-forge
-#   node:24-bookworm-slim, node:24   the same with this computer's Node and npm, whatever their versions are. That npm is
-#                                    offline, and has a cache with the packages that Faultline needs
+#   node:26-bookworm-slim, node:26   the same with this computer's libatomic, Node and npm, whatever their versions are.
+#                                    That npm is offline, and has a cache with the packages that Faultline needs
 #   /root/project                    a project with the packed file and its lock file. Of the installed packages, it
 #                                    has only Faultline
 set -euo pipefail
@@ -37,15 +37,16 @@ cd "$work/node"
 cp -r "$(dirname "$(realpath "$(command -v npm)")")/.." usr/local/lib/node_modules/npm
 for name in npm npx; do ln -s "../lib/node_modules/npm/bin/$name-cli.js" "usr/local/bin/$name"; done
 printf 'offline=true\nregistry=%s\n' "$(npm config get registry)" >root/.npmrc
-# The Dockerfile copies only bin/node into its last stage, so the Debian image must have that Node's libraries.
+# The Dockerfile copies no library of conda-forge into its last stage, so the Debian image must have those.
 cp "$debian.tar" "$work/base.tar"
 find usr/local/lib -maxdepth 1 -type f | tar -rf "$work/base.tar" -T -
 cp "$work/base.tar" "$work/node.tar"
 tar -rf "$work/node.tar" usr/local/{bin/*,lib/node_modules} root/.npm*
+(cd / && tar -rf "$work/node.tar" usr/lib/*-linux-gnu/libatomic.so.1*)
 
 on() { "$here/lab.sh" ssh 1 "$@"; }
 import="docker import --change 'ENV PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin' -"
 on "$import debian:bookworm-slim" <"$work/base.tar"
-on "$import node:24-bookworm-slim && docker tag node:24-bookworm-slim node:24" <"$work/node.tar"
+on "$import node:26-bookworm-slim && docker tag node:26-bookworm-slim node:26" <"$work/node.tar"
 cd "$work"
 tar -c project/{*.json,*.tgz,node_modules/faultline} | on 'rm -rf /root/project && tar -xC /root'

@@ -12,7 +12,7 @@ variables:
   # Each pipeline tries new plans.
   FIRST_SEED: ${CI_PIPELINE_IID}0000000
 default:
-  image: node:24
+  image: node:26
   before_script: [npm ci]
 
 # Two builds of an image differ, so all shards get the images of this job. Only this job needs Docker.

@@ -31,7 +31,7 @@ jobs:
     steps:
       - uses: actions/checkout@v5
       - uses: actions/setup-node@v5
-        with: { node-version: 24 }
+        with: { node-version: 26 }
       - run: npm ci
       - run: sudo apt-get update && echo "$PACKAGES" | xargs sudo apt-get install --yes --no-install-recommends
       # Build your program here. All shards must get the same bytes, or the merge refuses them.
@@ -59,7 +59,7 @@ jobs:
     steps:
       - uses: actions/checkout@v5
       - uses: actions/setup-node@v5
-        with: { node-version: 24 }
+        with: { node-version: 26 }
       - run: npm ci
       - uses: actions/download-artifact@v7
         with:

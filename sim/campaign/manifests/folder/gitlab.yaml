@@ -14,7 +14,7 @@ variables:
   # Each pipeline tries new plans.
   FIRST_SEED: ${CI_PIPELINE_IID}0000000
 default:
-  image: node:24
+  image: node:26
   before_script: [npm ci]
 
 shard:

@@ -7,7 +7,7 @@
 # The shards divide the points of each seed, so a small test needs far fewer than 100 of them.
 # For a compose file, first save images/ and compose.json in its folder, as the job `images` of ../compose/gitlab.yaml does.
 
-FROM node:24-bookworm
+FROM node:26-bookworm
 # The packages that your commands and services need.
 ARG PACKAGES=sqlite3
 RUN apt-get update && apt-get install --yes --no-install-recommends $PACKAGES

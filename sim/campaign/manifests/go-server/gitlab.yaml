@@ -13,7 +13,7 @@ variables:
   FIRST_SEED: ${CI_PIPELINE_IID}0000000
   FAULTLINE_CACHE: faultline-builds
 default:
-  image: node:24
+  image: node:26
   before_script: [npm ci]
 
 compile:

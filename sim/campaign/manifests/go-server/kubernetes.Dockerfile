@@ -6,7 +6,7 @@
 #
 # Each shard runs one of these seeds before its search. Another range gives another search.
 
-FROM node:24-bookworm AS compile
+FROM node:26-bookworm AS compile
 RUN apt-get update && apt-get install --yes --no-install-recommends golang-go
 WORKDIR /src
 COPY . .
@@ -17,7 +17,7 @@ ENV FAULTLINE_CACHE=faultline-builds
 RUN npm exec --no -- faultline sim --target "$TARGET" --no-shrink --drills 0 || test $? = 1
 
 # The shards need no Go. They find the build only if the sources have the same path.
-FROM node:24-bookworm-slim
+FROM node:26-bookworm-slim
 COPY --from=compile --chown=10001:10001 /src /src
 ENV FAULTLINE_CACHE=/src/faultline-builds PATH=/src/node_modules/.bin:$PATH
 USER 10001:10001
