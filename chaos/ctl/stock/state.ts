@@ -152,4 +152,4 @@ const bcryptCost = 10;
 
 /** etcd 3.4 logs the password; later releases log its hash in base64. */
 const hashOf = (password: string, logged: Uint8Array): string =>
-  logged.length === 0 ? hashSync(password, { cost: bcryptCost }) : Buffer.from(utf8Decode(logged), "base64").toString();
+  logged.length === 0 ? hashSync(password, bcryptCost) : Buffer.from(utf8Decode(logged), "base64").toString();

@@ -30,7 +30,7 @@ export class Passwords {
   hash(requestId: RequestId, password: string): void {
     this.#enqueue(async () => {
       const { hash } = await bcrypt();
-      const text = await hash(password, { cost: this.#options.cost });
+      const text = await hash(password, this.#options.cost);
       if (!this.#stopped) this.#options.onHashed(requestId, text);
     });
   }
