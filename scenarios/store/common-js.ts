@@ -9,12 +9,12 @@ interface ModuleOptions {
   readonly esModuleInterop?: boolean;
 }
 
-/** A request as es-module-lexer reports it: its kind, the start of its name, and the ends of its statement. */
+/** A request as es-module-lexer reports it: its kind, the start of its name, and the end of its statement. */
 interface Request {
-  readonly type: "static" | "reexport-star" | "dynamic" | "import-meta";
-  readonly start: number;
-  readonly importStart: number;
-  readonly importEnd: number;
+  readonly d: number;
+  readonly s: number;
+  readonly ss: number;
+  readonly se: number;
 }
 
 /** @param type that field of the nearest package.json */
@@ -25,11 +25,11 @@ export function isBuiltAsCommonJs(path: string, type: string | undefined, { modu
 
 /** Numbers each statement that imports, and marks its place. @param code from esbuild, so a statement has its own line */
 export function withMarkedImports(code: string, requests: readonly Request[], options: ModuleOptions): string {
-  const statements = requests.filter(({ type }) => type === "static" || type === "reexport-star");
-  return statements.reduceRight((text, { start, importStart, importEnd }, at) => {
-    const isBare = !options.esModuleInterop && /^import \* /.test(code.slice(importStart, start));
+  const statements = requests.filter(({ d }) => d === -1);
+  return statements.reduceRight((text, { s, ss, se }, at) => {
+    const isBare = !options.esModuleInterop && /^import \* /.test(code.slice(ss, s));
     const mark = `$faultline${at}${isBare ? "bare" : ""}:`;
-    return `${text.slice(0, start)}${mark}${text.slice(start, importEnd)};$faultlineImport(${at})${text.slice(importEnd)}`;
+    return `${text.slice(0, s)}${mark}${text.slice(s, se)};$faultlineImport(${at})${text.slice(se)}`;
   }, code);
 }
 

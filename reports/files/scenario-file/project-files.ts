@@ -62,10 +62,10 @@ export const asProjectBuilds = (entry: string, project: ProjectBuild, keepsModul
 /** Returns undefined if it must stay an ES module: it has `import.meta`, or awaits at its top level. */
 async function commonJsOf(code: string, path: string, options: Tsconfig["options"], { esbuild }: PluginBuild) {
   const { init, parse } = await import("es-module-lexer");
-  await init();
+  await init;
   const [requests, , , isModule] = parse(code);
   if (!isModule) return code;
-  if (requests.some(({ type }) => type === "import-meta")) return undefined;
+  if (requests.some(({ d }) => d === -2)) return undefined;
   const order = { sourcefile: path, format: "cjs", sourcemap: "inline" } as const;
   try {
     return withImportsInPlace((await esbuild.transform(withMarkedImports(code, requests, options), order)).code);

@@ -19,6 +19,12 @@ export const plainProjects: Readonly<Record<string, Files>> = {
     "plugins/b.cjs": 'require("../state.js").names.push(require("../data").b);',
     "data.json": '{ "b": "from JSON" }',
   },
+  "a variable may have the name of a keyword of TypeScript": {
+    "main.cjs": `const state = require("./state.cjs");
+      for (const interface of ["eth0"]) state.names.push(interface);
+      import("./state.cjs").then((it) => console.log(it.default.names));`,
+    "state.cjs": "exports.names = [];",
+  },
   "a computed import has the instance of a static one": {
     "main.mjs": `import * as state from "./state.mjs"; import { createRequire } from "node:module";
       for (const name of ["late.mjs", "old.cjs"]) console.log((await import(new URL(name, import.meta.url))).default);

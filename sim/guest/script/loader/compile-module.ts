@@ -6,7 +6,7 @@
 import { existsSync, readFileSync } from "node:fs";
 import { dirname, extname, resolve } from "node:path";
 import { compileFunction } from "node:vm";
-import type { Export, Import } from "es-module-lexer";
+import type { ImportSpecifier } from "es-module-lexer";
 import type { Tsconfig } from "../../../../reports/tsconfig.ts";
 import { isBuiltAsCommonJs, withImportsInPlace, withMarkedImports } from "../../../../scenarios/store/common-js.ts";
 import {
@@ -124,18 +124,15 @@ function commonJsOf(text: string): NodeModule {
 function esModuleOf(source: string, order: TransformOrder, { transform }: Compiler): NodeModule {
   const path = order.sourcefile;
   const plain = transform(`${source}\nexport {};`, { ...order, format: "esm" });
-  const [requests, allExported] = parse(plain);
-  const exported = allExported.flatMap((it) =>
-    it.type === "reexport-all" ? [] : { ...it, local: localOf(it, plain) },
-  );
-  const statements = requests.flatMap((it) => (it.type === "static" || it.type === "reexport-star" ? it : []));
+  const [requests, exported] = parse(plain);
+  const statements = requests.filter(({ d }) => d === -1);
   const define: Record<string, string> = { "import.meta": bodyNames.meta };
   const quoted: string[] = [];
-  const imports = statements.map(({ specifier, importStart, start }, at) => {
+  const imports = statements.map(({ n: specifier = "", ss, s }, at) => {
     // A name in quotes gets a stand-in, because esbuild can only write a property after a dot.
     const standIn = (name: string): string => `$quoted${quoted.push(name) - 1}$`;
     const clause = plain
-      .slice(importStart, start - 1)
+      .slice(ss, s - 1)
       .replace(/^import |from $/g, "")
       .replace(/"(?:[^"\\]|\\.)*"/g, standIn);
     if (clause.startsWith("export")) return { specifier, isReexported: true };
@@ -148,14 +145,13 @@ function esModuleOf(source: string, order: TransformOrder, { transform }: Compil
       const [name = "", local = name] = pair.trim().split(/ +as +/);
       if (name !== "") define[local] = `${bodyNames.namespace}${at}${name === "*" ? "" : `.${name}`}`;
       // A build drops the export of a type, but the compiler of one file cannot tell it from a value.
-      const mayBeType = isTypeScript(path) && exported.some((it) => it.local === local);
+      const mayBeType = isTypeScript(path) && exported.some(({ ln }) => ln === local);
       return name === "" || name === "*" || mayBeType || name.startsWith("$quoted") ? [] : name;
     });
     return { specifier, names };
   });
-  const getters = exported.map(({ name, local }) => `[${JSON.stringify(name)}]: () => ${local}`);
-  const start =
-    exported.length > 0 ? plain.lastIndexOf("export {", exported[0]?.start) : plain.lastIndexOf("//# source");
+  const getters = exported.map(({ n, ln }) => `[${JSON.stringify(n)}]: () => ${ln}`);
+  const start = exported.length > 0 ? plain.lastIndexOf("export {", exported[0]?.s) : plain.lastIndexOf("//# source");
   const table = `function ${bodyNames.getters}() { return {${getters.join()}}; }\n`;
   const body = withoutImports(plain.slice(0, start), requests) + table + plain.slice(plain.lastIndexOf("//# source"));
   const { code, ...map } = split(
@@ -166,31 +162,22 @@ function esModuleOf(source: string, order: TransformOrder, { transform }: Compil
   return { format: "module", code, ...map, imports, ...(awaits && { awaits }), ...laterRequestsOf(plain, requests) };
 }
 
-/** The lexer gives no local name for an export of an imported variable. @param plain from esbuild, with one list of exports */
-function localOf({ start, end }: Export, plain: string): string {
-  if (!plain.endsWith(" as ", start)) return plain.slice(start, end);
-  const localEnd = start - " as ".length;
-  return plain.slice(plain.lastIndexOf(" ", localEnd - 1) + 1, localEnd);
-}
-
 /** Blanks the statements that import, and lets `import()` call the loader. All other text keeps its place. */
-function withoutImports(code: string, requests: readonly Import[]): string {
+function withoutImports(code: string, requests: readonly ImportSpecifier[]): string {
   let [text, end] = ["", 0];
-  for (const { type, importStart, importEnd } of requests.toSorted((a, b) => a.importStart - b.importStart)) {
-    if (type === "import-meta") continue;
-    const replacement = type === "dynamic" ? importName : code.slice(importStart, importEnd).replace(/[^\n]/g, " ");
-    text += code.slice(end, importStart) + replacement;
-    end = importStart + replacement.length;
+  for (const { d, ss, se } of requests.toSorted((a, b) => a.ss - b.ss)) {
+    if (d < -1) continue;
+    const replacement = d === -1 ? code.slice(ss, se).replace(/[^\n]/g, " ") : importName;
+    text += code.slice(end, ss) + replacement;
+    end = ss + replacement.length;
   }
   return (text + code.slice(end)).replace(importInText, (_, before: string) => before + importName);
 }
 
 /** A name too many or too few is harmless, because these files are only compiled in advance. */
-function laterRequestsOf(code: string, requests: readonly Import[]): Pick<NodeModule, "requests"> {
+function laterRequestsOf(code: string, requests: readonly ImportSpecifier[]): Pick<NodeModule, "requests"> {
   const required = Array.from(code.matchAll(/\brequire\(\s*["'`]([^"'`\n$]+)["'`]\s*\)/g), ([, it]) => `require ${it}`);
-  const imported = requests.flatMap((it) =>
-    it.type === "dynamic" && !it.glob && it.specifier !== undefined ? `import ${it.specifier}` : [],
-  );
+  const imported = requests.flatMap(({ d, n }) => (d >= 0 && n !== undefined ? `import ${n}` : []));
   return { requests: [...new Set([...required, ...imported])] };
 }
 

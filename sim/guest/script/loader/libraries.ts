@@ -9,9 +9,13 @@ import type * as PackageMaps from "resolve-pkg-maps";
 
 let lexer: typeof Lexer | undefined;
 
-/** Finds the imports and the exports of a text in JavaScript. */
+/**
+ * Finds the imports and the exports of a text in JavaScript. Version 3 of the lexer takes some of it for TypeScript, and
+ * needs a processor with SIMD. Its minimal build does not tell whether the text is a module.
+ */
 export function parse(code: string): ReturnType<typeof Lexer.parse> {
   const loaded: typeof Lexer = lexer ?? createRequire(import.meta.url)("es-module-lexer");
+  if (lexer === undefined) loaded.initSync();
   lexer = loaded;
   return loaded.parse(code);
 }
