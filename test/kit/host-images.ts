@@ -13,7 +13,9 @@ export function layerOfHost(paths: readonly string[]): LayerFiles {
   const programs = files.filter((file) => /\/bin\/|\.so$/.test(file));
   // ldd fails for a script, and still lists the libraries of the other files.
   const libraries = spawnSync("ldd", programs, { encoding: "utf8" }).stdout.match(/\/\S+(?= \(0x)/g) ?? [];
-  const entries = [...new Set([...files, ...libraries.map((path) => join(path))])].map((path) => [
+  // The loader finds a library outside its default folders only through this file.
+  const cache = filesAt("/etc/ld.so.cache");
+  const entries = [...new Set([...files, ...cache, ...libraries.map((path) => join(path))])].map((path) => [
     path.slice(1),
     // Python compiles each module again whose time has changed.
     { content: readFileSync(path), mtime: statSync(path).mtime },
