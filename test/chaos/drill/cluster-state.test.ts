@@ -4,7 +4,13 @@
 import { expect, test } from "vitest";
 import { awaitedIn, compareWithStart } from "../../../chaos/drill/targets/nodes/cluster-state/comparison.ts";
 import { works } from "../../../chaos/drill/targets/nodes/cluster-state/peer-evidence.ts";
-import type { End, Failure, Place, Serving } from "../../../chaos/drill/targets/nodes/cluster-state/survey.ts";
+import {
+  addressesOf,
+  type End,
+  type Failure,
+  type Place,
+  type Serving,
+} from "../../../chaos/drill/targets/nodes/cluster-state/survey.ts";
 import { KeyScope } from "../../../chaos/drill/targets/nodes/keys/key-scope.ts";
 import { clusterIdOf, type MemberRecord, memberIdOf, revisionOf, termOf } from "../../../core/index.ts";
 import { harmOfRule } from "../../../reports/explain/rule-names.ts";
@@ -30,6 +36,7 @@ const servingOf = (
   answer: { clusterId: clusterIdOf(7n), memberId, revision: 1, hasMark: true, version: "3.7.5", members, ...rest },
 });
 const start = three.map((it) => servingOf(it, three));
+const addresses = start.flatMap(({ name, answer }) => addressesOf(name, answer));
 const silence: Failure = { reason: "no answer", isOfUser: false };
 const denial: Failure = { reason: "etcdserver: permission denied", isOfUser: true };
 const failing = (name: string, answer = silence): Place => ({ name, endpoint: name, answer });
@@ -37,7 +44,7 @@ const failing = (name: string, answer = silence): Place => ({ name, endpoint: na
 /** Each node of the file serves if it is a voter. */
 function endWith(members: readonly MemberRecord[], rest: Partial<End> = {}, answer: Partial<Serving> = {}): End {
   const nodes = three.map((it) => (members.includes(it) ? servingOf(it, members, answer) : failing(it.name)));
-  return { nodes, others: new Map(), members, put: undefined, alarms: [], ...rest };
+  return { addresses, nodes, others: new Map(), members, put: undefined, alarms: [], ...rest };
 }
 
 const moved = [m1, m2, m4];
@@ -87,6 +94,21 @@ test.each<readonly [string, End]>([
   });
 });
 
+test("a member with a new client URL belongs to a node only if it has answered there with that URL", () => {
+  const members = [m1, m2, { ...m3, clientUrls: ["http://third.example:2379"] }];
+  const end = endWith(members);
+  expect(compareWithStart(start, end)).toMatchObject({
+    absences: [],
+    doubts: [expect.stringContaining("the voter n3")],
+  });
+  const shown = [...addresses, ...addressesOf("n3", { memberId: m3.memberId, members })];
+  expect(compareWithStart(start, { ...end, addresses: shown })).toMatchObject({
+    absences: [{ rule: "node-stays-away", member: "n3" }],
+    doubts: [],
+    notes: [],
+  });
+});
+
 test("an unreachable voter is only untested if it takes part, even if the cluster could do without it", () => {
   const others = new Map([[m4.memberId, failing("n4")]]);
   const fourth = endWith([...three, m4], { others });
@@ -95,14 +117,14 @@ test("an unreachable voter is only untested if it takes part, even if the cluste
   const reached = six.slice(4).map((it) => [it.memberId, servingOf(it, six)] as const);
   const spare = endWith(six, { others: new Map([...others, ...reached]) });
   expect(compareWithStart(start, spare).doubts).toEqual([expect.stringContaining("the voter n4")]);
-  expect(awaitedIn(start, spare)).toEqual(["n4"]);
+  expect(awaitedIn(spare)).toEqual(["n4"]);
   const end = { ...fourth, working: [m4.memberId] };
   expect(compareWithStart(start, end)).toMatchObject({
     absences: [],
     doubts: [],
     untested: [{ name: "of the voter n4" }],
   });
-  expect(awaitedIn(start, end)).toEqual([]);
+  expect(awaitedIn(end)).toEqual([]);
 });
 
 test("a voter takes part if it leads, or sends to the leader alone", () => {

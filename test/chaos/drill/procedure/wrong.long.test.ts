@@ -72,6 +72,19 @@ describe("a procedure", () => {
       "quorum-lost",
       "for name in n1 n2 n3; do node stop $name; (sleep 10; node start $name) & done; wait",
     ],
+    [
+      "a kill of two members that advertise new client URLs",
+      "quorum-lost",
+      `rename() { eval "url=\\$client_$1"; node start $1 --advertise-client-urls http://localhost:\${url##*:}; }
+        for name in n2 n3; do sleep 1; node stop $name; rename $name; node wait $name; done
+        ${kill("n2", "n3")}; sleep 2; rename n2; rename n3`,
+    ],
+    [
+      "a pause of the first node right after the addition of a voter",
+      "quorum-lost",
+      `ctl member add m4 --peer-urls $peer_n4; kill -STOP $(cat n1.pid); sleep 5.6; kill -CONT $(cat n1.pid)
+        ctl member remove $(id $peer_n4)`,
+    ],
     ["a new voter that never starts", "tolerance-fell", "ctl member add m4 --peer-urls $peer_n4"],
     ["a removal without a replacement", "tolerance-fell", "node stop n3; ctl member remove $(id $peer_n3)"],
   ] as const)("%s breaks only the rule %s", async ([, rule, script]) => {

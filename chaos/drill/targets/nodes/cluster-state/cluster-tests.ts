@@ -13,6 +13,8 @@ import type { NodesFile } from "../file/nodes-file.ts";
 import { awaitedIn } from "./comparison.ts";
 import { workingAmong } from "./peer-evidence.ts";
 import {
+  type Address,
+  addressesOf,
   type End,
   type Failure,
   isFailure,
@@ -100,26 +102,37 @@ export class ClusterTests {
   readonly #cluster: TestedCluster;
   /** The last known list. It leads to the cluster when no node of the file is left. */
   #members: readonly MemberRecord[];
+  readonly #addresses = new Map<string, Address>();
 
   constructor(cluster: TestedCluster, start: Start) {
     this.start = start;
     this.#cluster = cluster;
     this.#members = start[0]?.answer.members ?? [];
+    for (const { name, answer } of start) this.#noteAddresses(name, answer);
+  }
+
+  get addresses(): Address[] {
+    return [...this.#addresses.values()];
   }
 
   /** Returns the members as that node lists them now, also without a quorum. Undefined if it does not answer. */
-  async membersAt(endpoint: string): Promise<readonly MemberRecord[] | undefined> {
+  async membersAt({ name, endpoint }: Pick<Place, "name" | "endpoint">): Promise<readonly MemberRecord[] | undefined> {
     const list = await this.#once(endpoint, (it) => this.#cluster.admin.call(listMembers, it));
     if (isFailure(list)) return undefined;
-    this.#members = list.members;
+    this.#noteAddresses(name, { memberId: list.header.memberId, members: list.members });
     return list.members;
+  }
+
+  /** The next survey looks for these members if no node of the file serves. */
+  noteList(members: readonly MemberRecord[]): void {
+    this.#members = members;
   }
 
   /** Asks until each voter serves. It only reads. @param goesOn gets the voters that are awaited, and may end the wait */
   async untilVotersServe(goesOn: (awaited: readonly string[]) => boolean): Promise<Survey> {
     for (let calmRounds = 0; ; await pause(pauseMs)) {
       const survey = await this.#survey();
-      const awaited = awaitedIn(this.start, survey);
+      const awaited = awaitedIn(survey);
       calmRounds = awaited.length === 0 ? calmRounds + 1 : 0;
       if (calmRounds === 0 ? !goesOn(awaited) : calmRounds >= roundsToConfirm || this.#isAsAtStart(survey))
         return survey;
@@ -153,10 +166,12 @@ export class ClusterTests {
     );
     const ofFile = servingIn({ nodes, others: new Map() });
     this.#noteMembers(ofFile);
+    for (const { name, answer } of ofFile) this.#noteAddresses(name, answer);
+    const { addresses } = this;
     const further = votersOf(this.#members).filter(
       (it) =>
         it.name !== "" &&
-        nodeOf(this.start, it) === undefined &&
+        nodeOf(addresses, it) === undefined &&
         !ofFile.some(({ answer }) => answer.memberId === it.memberId),
     );
     const others = new Map(
@@ -167,12 +182,16 @@ export class ClusterTests {
     const { admin, file } = this.#cluster;
     const unreached = [...others].flatMap(([id, { answer }]) => (isFailure(answer) ? id : []));
     const working = await workingAmong(unreached, serving, { admin, electionTimeoutMs: file.electionTimeoutMs });
-    return { nodes, others, working, members: this.#members };
+    return { addresses, nodes, others, working, members: this.#members };
   }
 
   #noteMembers(serving: readonly Place<Serving>[]): void {
     const listed = new Map(serving.flatMap(({ answer }) => answer.members).map((it) => [it.memberId, it]));
     if (listed.size > 0) this.#members = [...listed.values()];
+  }
+
+  #noteAddresses(node: string, answer: Pick<Serving, "memberId" | "members">): void {
+    for (const it of addressesOf(node, answer)) this.#addresses.set([node, it.memberId, it.url].join(" "), it);
   }
 
   /** The password never leaves TLS, and `localhost` on another host is not the drill's machine. */

@@ -46,7 +46,7 @@ export const wellText = "the cluster passes the tests of its start";
 export function compareWithStart(start: Start, end: End): Comparison {
   const split = splitOf(end);
   // The parts of a split cluster have no common list of voters.
-  const absent = split === undefined ? absentIn(start, end) : [];
+  const absent = split === undefined ? absentIn(end) : [];
   const { put, alarms } = end;
   const raised = isFailure(alarms) ? [] : alarms;
   const nameOf = (id: bigint): string =>
@@ -84,10 +84,8 @@ export function compareWithStart(start: Start, end: End): Comparison {
 }
 
 /** The names of the voters that may still come to serve. */
-export const awaitedIn = (start: Start, survey: Survey): string[] =>
-  splitOf(survey) === undefined
-    ? absentIn(start, survey).flatMap(({ name, kind }) => (kind === "excused" ? [] : name))
-    : [];
+export const awaitedIn = (survey: Survey): string[] =>
+  splitOf(survey) === undefined ? absentIn(survey).flatMap(({ name, kind }) => (kind === "excused" ? [] : name)) : [];
 
 /** A forced new cluster keeps its id, so the lists of voters count too. */
 function splitOf(survey: Survey): Violation | undefined {
@@ -119,21 +117,21 @@ function changesOfData(start: Start, survey: Survey): Violation[] {
   return [violationBy("data-lost", change === undefined ? text : `${text}; ${change}`)];
 }
 
-function absentIn(start: Start, survey: Survey): Absent[] {
+function absentIn(survey: Survey): Absent[] {
   const serving = new Set(servingIn(survey).map(({ answer }) => answer.memberId));
   const failureAt = (place: Place | undefined): Failure =>
     place !== undefined && isFailure(place.answer) ? place.answer : { reason: "it gives no answer", isOfUser: false };
   const { working = [] } = survey;
   const absent = votersOf(survey.members).filter(({ memberId }) => !serving.has(memberId));
   return absent.map((voter): Absent => {
-    const node = nodeOf(start, voter);
-    const name = node?.name ?? (voter.name || voter.memberId.toString(16));
+    const node = nodeOf(survey.addresses, voter);
+    const name = node ?? (voter.name || voter.memberId.toString(16));
     if (voter.name === "") return { name, kind: "unstarted", text: `${memberText(voter)} has never started` };
     const { reason, isOfUser } = failureAt(
-      node === undefined ? survey.others.get(voter.memberId) : survey.nodes[start.indexOf(node)],
+      node === undefined ? survey.others.get(voter.memberId) : survey.nodes.find((it) => it.name === node),
     );
     if (node !== undefined && !isOfUser) return { name, kind: "down", text: `${name} does not serve (${reason})` };
-    const text = `the drill cannot tell from its machine whether ${node?.name ?? memberText(voter)} serves (${reason})`;
+    const text = `the drill cannot tell from its machine whether ${node ?? memberText(voter)} serves (${reason})`;
     if (node !== undefined) return { name, kind: "unseen", text };
     if (working.includes(voter.memberId))
       return { name, kind: "excused", text: `${text}, but the other members show that it takes part` };
@@ -165,10 +163,10 @@ function absencesOf(start: Start, { members }: Survey, absent: readonly Absent[]
   ];
 }
 
-function notesOf(start: Start, { nodes, others, members }: Survey): string[] {
+function notesOf(start: Start, { addresses, nodes, others, members }: Survey): string[] {
   const changes = start.flatMap((node, at) => {
     const [{ name, answer: old }, now] = [node, nodes[at]?.answer];
-    const [oldId, present] = [old.memberId.toString(16), members.find((it) => nodeOf(start, it) === node)];
+    const [oldId, present] = [old.memberId.toString(16), members.find((it) => nodeOf(addresses, it) === name)];
     if (now === undefined || isFailure(now)) {
       if (present?.isLearner) return `${name} is still a learner; run etcdctl member promote`;
       const isListed = members.some(({ memberId }) => memberId === old.memberId);
@@ -185,7 +183,7 @@ function notesOf(start: Start, { nodes, others, members }: Survey): string[] {
   });
   const further = members.flatMap((member) => {
     if (others.has(member.memberId)) return `add ${memberText(member)} to the nodes file; the load has not called it`;
-    return member.isLearner && nodeOf(start, member) === undefined
+    return member.isLearner && nodeOf(addresses, member) === undefined
       ? `the drill has not checked ${memberText(member)}`
       : [];
   });

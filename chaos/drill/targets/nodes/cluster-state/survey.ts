@@ -29,7 +29,19 @@ export interface Place<Answer = Serving | Failure> {
 /** The nodes of the file, in its order. Each of them serves. */
 export type Start = readonly Place<Serving>[];
 
+/**
+ * A client URL that a member advertised when it answered at a node of the file. The node's endpoint can differ from it, and a
+ * restart can change it.
+ */
+export interface Address {
+  readonly node: string;
+  readonly memberId: MemberId;
+  readonly url: string;
+}
+
 export interface Survey {
+  /** All that the nodes have shown since the start. */
+  readonly addresses: readonly Address[];
   /** The nodes of the file, in its order. */
   readonly nodes: readonly Place[];
   /** The started voters at other addresses. */
@@ -51,19 +63,17 @@ export const isFailure = (answer: object): answer is Failure => "reason" in answ
 
 export const votersOf = (members: readonly MemberRecord[]): MemberRecord[] => members.filter((it) => !it.isLearner);
 
-export const servingIn = ({ nodes, others }: Omit<Survey, "members">): Place<Serving>[] =>
+export const servingIn = ({ nodes, others }: Pick<Survey, "nodes" | "others">): Place<Serving>[] =>
   [...nodes, ...others.values()].flatMap(({ answer, ...place }) => (isFailure(answer) ? [] : { ...place, answer }));
 
-/**
- * Returns the node of the file at whose address the member must serve. The file may reach it through another address than
- * it advertises, so the advertised ones of the start decide. Undefined for a new address, and for an unstarted member.
- */
-export function nodeOf(start: Start, { memberId, clientUrls }: MemberRecord): Place<Serving> | undefined {
-  const matches = start.filter(({ answer }) =>
-    answer.members.some(
-      (it) => it.memberId === answer.memberId && it.clientUrls.some((url) => clientUrls.includes(url)),
-    ),
-  );
+/** The addresses that a node's answer shows. */
+export const addressesOf = (node: string, { memberId, members }: Pick<Serving, "memberId" | "members">): Address[] =>
+  members.flatMap((it) => (it.memberId === memberId ? it.clientUrls.map((url) => ({ node, memberId, url })) : []));
+
+/** Returns the name of the node at which the member must serve. Undefined for a new address, and for an unstarted member. */
+export function nodeOf(addresses: readonly Address[], { memberId, clientUrls }: MemberRecord): string | undefined {
+  const matches = addresses.filter(({ url }) => clientUrls.includes(url));
+  const nodes = [...new Set(matches.map(({ node }) => node))];
   // Members on different hosts can all advertise localhost.
-  return matches.find(({ answer }) => answer.memberId === memberId) ?? (matches.length === 1 ? matches[0] : undefined);
+  return matches.find((it) => it.memberId === memberId)?.node ?? (nodes.length === 1 ? nodes[0] : undefined);
 }

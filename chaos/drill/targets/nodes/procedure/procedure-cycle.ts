@@ -137,7 +137,7 @@ export class ProcedureCycle implements FaultCycle {
     const others = this.#file.nodes.filter((node) => !gone.includes(node));
     this.away = [...gone, ...(await this.#awayAmong(others, survey ? this.#waitOf(reconnectMs) : goesOn))];
     if (this.#ending.aborted) return;
-    if (survey && awaitedIn(this.#tests?.start ?? [], survey).length > 0) this.overdue = survey;
+    if (survey && awaitedIn(survey).length > 0) this.overdue = survey;
     if (survey ? this.overdue === undefined : this.away.length === 0) await this.#steady.run();
     this.isComplete = true;
   }

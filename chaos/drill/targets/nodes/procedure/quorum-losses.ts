@@ -3,6 +3,7 @@
  * node serves, and a member that shuts down closes its client port seconds before it leaves its peers. So a loss is a
  * halt of the service that has a moment without a majority, or lasts longer than any election.
  */
+import { firstIndex } from "../../../../../scenarios/binary-search.ts";
 import { type Attempt, writeGapsOf } from "../../../../../scenarios/impact/attempts.ts";
 import type { NodeTracks } from "../observe/node-observer.ts";
 import { isMoreThanSlow, overlap, type Period, secondsText } from "../observe/track.ts";
@@ -139,9 +140,14 @@ function haltsOfReads(observed: ObservedProcedure, reads: readonly Attempt[], mi
 /** A replica may refuse each write while its primary takes them, so a short gap needs a failure at each node. */
 function haltsOfWrites(writes: readonly Attempt[]): Period[] {
   const writers = [...new Set(writes.map(({ node }) => node))];
-  const failed = writes.filter(({ isOk }) => !isOk);
+  const failed = writes.filter(({ isOk }) => !isOk).sort((a, b) => a.beganMs - b.beganMs);
   const failsIn = ({ fromMs, toMs }: Period, node: string): boolean =>
-    failed.some((it) => it.node === node && it.beganMs >= fromMs && it.endedMs <= toMs);
+    failed
+      .slice(
+        firstIndex(failed, (it) => it.beganMs >= fromMs),
+        firstIndex(failed, (it) => it.beganMs > toMs),
+      )
+      .some((it) => it.node === node && it.endedMs <= toMs);
   return writeGapsOf(writes).filter(
     (gap) => gap.provenMs > slowWriteMsMax || writers.every((node) => failsIn(gap, node)),
   );
@@ -198,7 +204,7 @@ export function lossText({ fromMs, toMs, silent }: QuorumLoss): string {
 export function unseenText({ fromMs, toMs }: Period, electionsMs: number, denial: string | undefined): string {
   const length = secondsText(toMs - fromMs);
   return denial === undefined
-    ? `the cluster took no write for ${length}, longer than the ${secondsText(electionsMs)} that a failover explains, and its ports do not show whether it had a quorum; read the servers' logs, and if its failovers take that long, raise failoverMs in your store file or in a copy of the built-in one`
+    ? `the cluster took no write for ${length}, longer than the ${secondsText(electionsMs)} that a failover explains. Its ports do not show whether it had a quorum, so read the servers' logs. If its failovers take that long, raise failoverMs in your store file or in a copy of the built-in one`
     : `the drill could not see the quorum for ${length}, because the cluster refused its user (${denial}); give it a user that the command does not change`;
 }
 

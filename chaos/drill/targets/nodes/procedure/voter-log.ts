@@ -5,72 +5,99 @@
 import type { MemberRecord } from "../../../../../core/index.ts";
 import { hasWaited } from "../../../load/timers.ts";
 import type { ClusterTests } from "../cluster-state/cluster-tests.ts";
-import { nodeOf, votersOf } from "../cluster-state/survey.ts";
+import { type Address, nodeOf, votersOf } from "../cluster-state/survey.ts";
 import type { Node } from "../file/nodes-file.ts";
 import type { NodeObserver } from "../observe/node-observer.ts";
 import type { Voters } from "./quorum-losses.ts";
 
 const askEveryMs = 500;
 
+interface MemberList {
+  /** The list is no older than this. */
+  readonly atMs: number;
+  readonly members: readonly MemberRecord[];
+}
+
 /** Begins to ask when it is created. Without `tests`, the nodes of the file are the voters throughout. */
 export class VoterLog {
+  readonly #first: Voters;
   /** In the order of time. */
-  readonly samples: Voters[];
+  readonly #lists: MemberList[] = [];
   readonly #tests: ClusterTests | undefined;
   readonly #nodes: readonly Node[];
   readonly #observer: NodeObserver;
   readonly #closing = new AbortController();
-  readonly #asking: Promise<void> | undefined;
+  readonly #asking: readonly Promise<void>[];
 
   constructor(nodes: readonly Node[], observer: NodeObserver, tests: ClusterTests | undefined) {
-    const names = nodes.map(({ name }) => name);
-    this.samples = [{ atMs: performance.now(), count: nodes.length, nodes: names, unstarted: [] }];
+    this.#first = { atMs: performance.now(), count: nodes.length, nodes: nodes.map(({ name }) => name), unstarted: [] };
     this.#tests = tests;
     this.#nodes = nodes;
     this.#observer = observer;
-    this.#asking = tests && this.#ask(tests, observer.slowness * askEveryMs);
+    // A paused node answers late, and must not delay the questions to the others.
+    this.#asking = tests ? nodes.map((node) => this.#ask(node, tests, observer.slowness * askEveryMs)) : [];
+  }
+
+  /**
+   * In the order of time. An address counts for earlier lists too: a member may stop right after it has advertised a new one,
+   * so that its node shows it only at its return.
+   */
+  get samples(): Voters[] {
+    const addresses = this.#tests?.addresses ?? [];
+    return [this.#first, ...this.#lists.map((list) => sampleOf(list, addresses))];
   }
 
   /** When a node of the file was last known as a voter. Infinite if one still is. */
   get leftMs(): number {
-    const last = this.samples.findLast(({ nodes }) => nodes.length > 0);
-    return last === undefined || last === this.samples.at(-1) ? Infinity : last.atMs;
+    const { samples } = this;
+    const last = samples.findLast(({ nodes }) => nodes.length > 0);
+    return last === undefined || last === samples.at(-1) ? Infinity : last.atMs;
   }
 
-  /** @param atMs the list is no older than this */
-  add(members: readonly MemberRecord[], atMs = performance.now()): void {
-    const voters = votersOf(members);
-    const nodes = voters.flatMap((voter) => nodeOf(this.#tests?.start ?? [], voter)?.name ?? []);
-    // A node that serves is a voter, even if it advertises another address than at the start.
-    const serving = this.#nodes.flatMap((it) => (this.#servedMsOf(it) === Infinity ? it.name : []));
-    const unstarted = voters.flatMap(({ name, memberId }) =>
-      name === "" ? `the unstarted voter ${memberId.toString(16)}` : [],
-    );
-    this.samples.push({ atMs, count: voters.length, nodes: [...new Set([...nodes, ...serving])], unstarted });
+  /** Adds the list of the end, after `close`. */
+  add(members: readonly MemberRecord[]): void {
+    this.#lists.push({ atMs: performance.now(), members });
   }
 
   async close(): Promise<void> {
     this.#closing.abort();
-    await this.#asking;
+    await Promise.all(this.#asking);
   }
 
-  async #ask(tests: ClusterTests, everyMs: number): Promise<void> {
+  async #ask(node: Node, tests: ClusterTests, everyMs: number): Promise<void> {
     while (await hasWaited(everyMs, this.#closing.signal)) {
-      const [node, askedMs] = [this.#bestInformed(), performance.now()];
-      const members = node && (await tests.membersAt(node.endpoint));
-      if (members !== undefined) this.add(members, askedMs);
+      if (!this.#runs(node)) continue;
+      const atMs = performance.now();
+      const members = await tests.membersAt(node);
+      const isNewest = atMs > (this.#lists.at(-1)?.atMs ?? -Infinity);
+      if (members === undefined || !isNewest || node !== this.#bestInformed()) continue;
+      this.#lists.push({ atMs, members });
+      tests.noteList(members);
     }
   }
 
   /** The running node that has served last. A node that is cut off from the others keeps an old list. */
   #bestInformed(): Node | undefined {
-    const running = this.#nodes.filter((it) => this.#observer.of(it).runs.outage === undefined);
+    const running = this.#nodes.filter((it) => this.#runs(it));
     const lastMs = Math.max(...running.map((it) => this.#servedMsOf(it)));
     return running.find((it) => this.#servedMsOf(it) === lastMs);
+  }
+
+  #runs(node: Node): boolean {
+    return this.#observer.of(node).runs.outage === undefined;
   }
 
   /** Infinite while the node serves. */
   #servedMsOf(node: Node): number {
     return this.#observer.of(node).serves.outage?.fromMs ?? Infinity;
   }
+}
+
+function sampleOf({ atMs, members }: MemberList, addresses: readonly Address[]): Voters {
+  const voters = votersOf(members);
+  const nodes = new Set(voters.flatMap((voter) => nodeOf(addresses, voter) ?? []));
+  const unstarted = voters.flatMap(({ name, memberId }) =>
+    name === "" ? `the unstarted voter ${memberId.toString(16)}` : [],
+  );
+  return { atMs, count: voters.length, nodes: [...nodes], unstarted };
 }
