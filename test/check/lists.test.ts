@@ -97,7 +97,7 @@ test.each<[string, Part[], number[], string]>([
   ],
   ["item-order", [a, b, log("ba"), log("ba")], [1, 2, 3], 'has "b" before "a", although call 1'],
   ["client-order", [a, b, byClient("ba")], [1, 2, 3], "although one client of n1 made call 1"],
-  ["lost-item", [a, b, final, set("a"), set("a", "n2")], [2, 3], "was acknowledged by n1 and is lost"],
+  ["lost-item", [a, b, final, set("a"), set("a", "n2")], [2, 3], "to n1 was acknowledged and is lost"],
 ])("%s is reported once, with its calls", (rule, parts, calls, text) => {
   expect(violationsOf(parts)).toMatchObject([{ rule, calls, text: expect.stringContaining(text) }]);
 });

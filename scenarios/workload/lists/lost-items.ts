@@ -15,7 +15,7 @@ export function finalItemsOf(history: ListHistory): FinalWrites {
     const shown = [...byMember.values()].flatMap(({ items }) => items);
     const lost = new Set(acknowledgedWithout(list, shown, finalAt));
     const found = [...lost].map((write) => {
-      const text = `${write.text()} was acknowledged by ${write.member} and is lost: the final ${read.op.text()} lacks it`;
+      const text = `${write.text()} to ${write.member} was acknowledged and is lost: the final ${read.op.text()} lacks it`;
       return { write, violation: { rule: "lost-item", text, calls: [write.id, read.op.id] } };
     });
     return [{ found, kept: acknowledgedWithout(list, [], finalAt).filter((op) => !lost.has(op)) }];

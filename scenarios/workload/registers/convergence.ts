@@ -57,7 +57,7 @@ function lostWriteOf({ write, proof }: Loss, read: LastRead): Anomaly {
       : read.value === undefined
         ? `although ${write.member} had already seen the delete`
         : `which ${write.member} had already seen`;
-  const text = `${write.text()} was acknowledged by ${write.member}${harm}: the final ${read.op.text()} shows ${answerText(read)}, ${reason}`;
+  const text = `${write.text()} to ${write.member} was acknowledged${harm}: the final ${read.op.text()} shows ${answerText(read)}, ${reason}`;
   const steps = proof.flatMap(({ seen, sighting }) => [seen.id, sighting.id]);
   return {
     rule: "lost-write",

@@ -140,7 +140,7 @@ export function finalValuesOf(history: RegisterHistory): FinalWrites {
     }
     const shown = valueText(writes, key, read.value);
     const harm = lost.request.op === "deleteRange" ? ", but the deleted key has returned" : " and is lost";
-    const text = `${lost.text()} was acknowledged by ${lost.member}${harm}: the final ${read.op.text()} shows ${shown}`;
+    const text = `${lost.text()} to ${lost.member} was acknowledged${harm}: the final ${read.op.text()} shows ${shown}`;
     return [{ write: lost, violation: { rule: "lost-write", text, calls: [lost.id, read.op.id] } }];
   });
   return {

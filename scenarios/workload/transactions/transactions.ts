@@ -286,7 +286,7 @@ function finalWritesOf(history: TransactionCalls): FinalWrites {
   const found = judged
     .filter(({ isKept }) => !isKept)
     .map(({ call: write, key, item, read }) => {
-      const text = `${write.text()} was acknowledged by ${write.member} and is lost: the final read of ${quoteText(key)} in call ${read.id} lacks ${quoteText(item)}`;
+      const text = `${write.text()} to ${write.member} was acknowledged and is lost: the final read of ${quoteText(key)} in call ${read.id} lacks ${quoteText(item)}`;
       return { write, violation: { rule: "lost-item", text, calls: [write.id, read.id] } };
     });
   const kept = [...new Set(judged.filter(({ isKept }) => isKept).map(({ call }) => call))];
