@@ -167,14 +167,14 @@ export function restartsOf(context: CheckContext): Restart[] {
 }
 
 /**
- * Returns the time of the first clock fault that prevents the check of early ends: any jump, and a drift unless the
- * options allow for it.
+ * Returns the time of the first clock fault that prevents the check of early ends: any, except a drift for which
+ * the options allow.
  */
 export function clockFaultOf(context: CheckContext): number {
   for (const { event } of context.history.clusterEvents) {
     if (event.type !== "fault" || event.result !== "done") continue;
-    if (event.fault === "clockJump") return event.atMs;
-    if (event.fault === "clockDrift" && context.options.leaseEarlySlackMs === 0) return event.atMs;
+    const isAllowedFor = event.fault === "clockDrift" && context.options.leaseEarlySlackMs !== 0;
+    if (harmOfFault(event.fault)?.clock && !isAllowedFor) return event.atMs;
   }
   return Number.POSITIVE_INFINITY;
 }
