@@ -2,15 +2,10 @@
  * The comparison of an operator's cluster with its start, and the account of a cluster that has lost its data.
  */
 import { expect, test } from "vitest";
+import { AddressLog, nodeOf } from "../../../chaos/drill/targets/nodes/cluster-state/addresses.ts";
 import { awaitedIn, compareWithStart } from "../../../chaos/drill/targets/nodes/cluster-state/comparison.ts";
 import { works } from "../../../chaos/drill/targets/nodes/cluster-state/peer-evidence.ts";
-import {
-  addressesOf,
-  type End,
-  type Failure,
-  type Place,
-  type Serving,
-} from "../../../chaos/drill/targets/nodes/cluster-state/survey.ts";
+import type { End, Failure, Place, Serving } from "../../../chaos/drill/targets/nodes/cluster-state/survey.ts";
 import { KeyScope } from "../../../chaos/drill/targets/nodes/keys/key-scope.ts";
 import { clusterIdOf, type MemberRecord, memberIdOf, revisionOf, termOf } from "../../../core/index.ts";
 import { harmOfRule } from "../../../reports/explain/rule-names.ts";
@@ -36,7 +31,7 @@ const servingOf = (
   answer: { clusterId: clusterIdOf(7n), memberId, revision: 1, hasMark: true, version: "3.7.5", members, ...rest },
 });
 const start = three.map((it) => servingOf(it, three));
-const addresses = start.flatMap(({ name, answer }) => addressesOf(name, answer));
+const addresses = new AddressLog(start).ofStart;
 const silence: Failure = { reason: "no answer", isOfUser: false };
 const denial: Failure = { reason: "etcdserver: permission denied", isOfUser: true };
 const failing = (name: string, answer = silence): Place => ({ name, endpoint: name, answer });
@@ -94,15 +89,27 @@ test.each<readonly [string, End]>([
   });
 });
 
-test("a member with a new client URL belongs to a node only if it has answered there with that URL", () => {
-  const members = [m1, m2, { ...m3, clientUrls: ["http://third.example:2379"] }];
-  const end = endWith(members);
+const renamed = { ...m3, clientUrls: ["http://third.example:2379"] };
+
+test("a new client URL belongs to a node from its first answer there, and until its last if the member has moved", () => {
+  const log = new AddressLog(start);
+  const nodesAt = () => [5, 10, 20, 25].map((atMs) => nodeOf(log.at(atMs), renamed));
+  for (const atMs of [10, 20]) log.noteAnswer("n3", { memberId: m3.memberId, members: [m1, m2, renamed] }, atMs);
+  expect(nodesAt()).toEqual([undefined, "n3", "n3", "n3"]);
+  log.noteMoved([m3.memberId]);
+  expect(nodesAt()).toEqual([undefined, "n3", "n3", undefined]);
+});
+
+test("a silent member with a new client URL is down only if its node has shown that URL", () => {
+  const members = [m1, m2, renamed];
+  const end = endWith(members, { others: new Map([[m3.memberId, failing("n3")]]) });
   expect(compareWithStart(start, end)).toMatchObject({
     absences: [],
     doubts: [expect.stringContaining("the voter n3")],
   });
-  const shown = [...addresses, ...addressesOf("n3", { memberId: m3.memberId, members })];
-  expect(compareWithStart(start, { ...end, addresses: shown })).toMatchObject({
+  const log = new AddressLog(start);
+  log.noteAnswer("n3", { memberId: m3.memberId, members }, 0);
+  expect(compareWithStart(start, { ...end, addresses: log.at(1) })).toMatchObject({
     absences: [{ rule: "node-stays-away", member: "n3" }],
     doubts: [],
     notes: [],

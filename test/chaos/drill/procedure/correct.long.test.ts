@@ -1,5 +1,5 @@
 /*
- * Twenty correct procedures raise no false alarm, ten of them beside a busy loop. FAULTLINE_ETCD selects the release.
+ * Twelve correct procedures raise no false alarm, alone or beside a busy loop. FAULTLINE_ETCD selects the release.
  * They take turns, because each drill with its three members needs about one processor.
  */
 import { type ChildProcess, spawn } from "node:child_process";
@@ -30,6 +30,13 @@ const procedures = Object.entries({
   "a replacement at a new address": replacement(),
   "a replacement at a new address, and a kill of another member": `${replacement()}
     kill -KILL $(cat n1.pid); sleep 4; node start n1`,
+  "a change of a client port in two steps, and a kill of another member": `for urls in $client_n3,$client_n4 $client_n4; do
+      node stop n3; node start n3 --listen-client-urls $urls --advertise-client-urls $client_n4
+      until etcdctl --endpoints $client_n4 endpoint health; do sleep 1; done; sleep 2
+    done; kill -KILL $(cat n1.pid); sleep 4; node start n1`,
+  "a new member that later takes over the old endpoint": `${replacement()}
+    kill -KILL $(cat n1.pid); sleep 4; node start n1; node wait n1; sleep 1
+    node stop n4; node start n4 --listen-client-urls $client_n3,$client_n4`,
   "a fourth voter through a learner": `ctl member add n4 --learner --peer-urls $peer_n4
     MEMBERS=$members,n4=$peer_n4 node start n4 --initial-cluster-state existing; ctl member promote $(id $peer_n4)`,
 });

@@ -76,7 +76,7 @@ describe("a procedure", () => {
       "a kill of two members that advertise new client URLs",
       "quorum-lost",
       `rename() { eval "url=\\$client_$1"; node start $1 --advertise-client-urls http://localhost:\${url##*:}; }
-        for name in n2 n3; do sleep 1; node stop $name; rename $name; node wait $name; done
+        for name in n2 n3; do node stop $name; rename $name; node wait $name; sleep 3; done
         ${kill("n2", "n3")}; sleep 2; rename n2; rename n3`,
     ],
     [

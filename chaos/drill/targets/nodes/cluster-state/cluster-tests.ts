@@ -10,15 +10,13 @@ import { type AdminClient, CallError, needsToken, type Retrying, within } from "
 import { ClusterError, OptionError } from "../../../../cluster/cluster-error.ts";
 import { emptyRead } from "../../../members/cluster.ts";
 import type { NodesFile } from "../file/nodes-file.ts";
+import { AddressLog, nodeOf } from "./addresses.ts";
 import { awaitedIn } from "./comparison.ts";
 import { workingAmong } from "./peer-evidence.ts";
 import {
-  type Address,
-  addressesOf,
   type End,
   type Failure,
   isFailure,
-  nodeOf,
   type Place,
   type Serving,
   type Start,
@@ -99,28 +97,25 @@ async function ask({ admin, mark, versionOf }: TestedCluster, retrying: Retrying
 
 export class ClusterTests {
   readonly start: Start;
+  readonly addresses: AddressLog;
   readonly #cluster: TestedCluster;
   /** The last known list. It leads to the cluster when no node of the file is left. */
   #members: readonly MemberRecord[];
-  readonly #addresses = new Map<string, Address>();
 
   constructor(cluster: TestedCluster, start: Start) {
     this.start = start;
     this.#cluster = cluster;
     this.#members = start[0]?.answer.members ?? [];
-    for (const { name, answer } of start) this.#noteAddresses(name, answer);
-  }
-
-  get addresses(): Address[] {
-    return [...this.#addresses.values()];
+    this.addresses = new AddressLog(start);
   }
 
   /** Returns the members as that node lists them now, also without a quorum. Undefined if it does not answer. */
   async membersAt({ name, endpoint }: Pick<Place, "name" | "endpoint">): Promise<readonly MemberRecord[] | undefined> {
     const list = await this.#once(endpoint, (it) => this.#cluster.admin.call(listMembers, it));
     if (isFailure(list)) return undefined;
-    this.#noteAddresses(name, { memberId: list.header.memberId, members: list.members });
-    return list.members;
+    const { header, members } = list;
+    this.addresses.noteAnswer(name, { memberId: header.memberId, members }, performance.now());
+    return members;
   }
 
   /** The next survey looks for these members if no node of the file serves. */
@@ -166,12 +161,11 @@ export class ClusterTests {
     );
     const ofFile = servingIn({ nodes, others: new Map() });
     this.#noteMembers(ofFile);
-    for (const { name, answer } of ofFile) this.#noteAddresses(name, answer);
-    const { addresses } = this;
+    for (const { name, answer } of ofFile) this.addresses.noteAnswer(name, answer, performance.now());
     const further = votersOf(this.#members).filter(
       (it) =>
         it.name !== "" &&
-        nodeOf(addresses, it) === undefined &&
+        nodeOf(this.addresses.ofStart, it) === undefined &&
         !ofFile.some(({ answer }) => answer.memberId === it.memberId),
     );
     const others = new Map(
@@ -182,16 +176,13 @@ export class ClusterTests {
     const { admin, file } = this.#cluster;
     const unreached = [...others].flatMap(([id, { answer }]) => (isFailure(answer) ? id : []));
     const working = await workingAmong(unreached, serving, { admin, electionTimeoutMs: file.electionTimeoutMs });
-    return { addresses, nodes, others, working, members: this.#members };
+    this.addresses.noteMoved([...others.keys()].filter((id) => !unreached.includes(id) || working.includes(id)));
+    return { addresses: this.addresses.at(performance.now()), nodes, others, working, members: this.#members };
   }
 
   #noteMembers(serving: readonly Place<Serving>[]): void {
     const listed = new Map(serving.flatMap(({ answer }) => answer.members).map((it) => [it.memberId, it]));
     if (listed.size > 0) this.#members = [...listed.values()];
-  }
-
-  #noteAddresses(node: string, answer: Pick<Serving, "memberId" | "members">): void {
-    for (const it of addressesOf(node, answer)) this.#addresses.set([node, it.memberId, it.url].join(" "), it);
   }
 
   /** The password never leaves TLS, and `localhost` on another host is not the drill's machine. */

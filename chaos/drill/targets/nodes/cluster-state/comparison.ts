@@ -7,11 +7,11 @@ import { counted } from "../../../../../core/text.ts";
 import { type Violation, violationBy } from "../../../../../scenarios/check/verdict.ts";
 import type { Untested } from "../../../../../scenarios/findings/untested.ts";
 import { groupMap } from "../../../../../scenarios/grouping.ts";
+import { nodeOf } from "./addresses.ts";
 import {
   type End,
   type Failure,
   isFailure,
-  nodeOf,
   type Place,
   type Serving,
   type Start,
@@ -182,10 +182,9 @@ function notesOf(start: Start, { addresses, nodes, others, members }: Survey): s
     ].filter((text) => text !== false);
   });
   const further = members.flatMap((member) => {
+    if (nodeOf(addresses, member) !== undefined) return [];
     if (others.has(member.memberId)) return `add ${memberText(member)} to the nodes file; the load has not called it`;
-    return member.isLearner && nodeOf(addresses, member) === undefined
-      ? `the drill has not checked ${memberText(member)}`
-      : [];
+    return member.isLearner ? `the drill has not checked ${memberText(member)}` : [];
   });
   return [...changes, ...further];
 }

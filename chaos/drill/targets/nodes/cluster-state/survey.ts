@@ -1,7 +1,8 @@
 /*
- * What the members of an etcd cluster have answered at one time, and which node of the file each of them is.
+ * What the members of an etcd cluster have answered at one time.
  */
 import type { AlarmRecord, ClusterId, MemberId, MemberRecord } from "../../../../../core/index.ts";
+import type { Address } from "./addresses.ts";
 
 /** The answers of a member that serves a linearizable read. */
 export interface Serving {
@@ -29,18 +30,8 @@ export interface Place<Answer = Serving | Failure> {
 /** The nodes of the file, in its order. Each of them serves. */
 export type Start = readonly Place<Serving>[];
 
-/**
- * A client URL that a member advertised when it answered at a node of the file. The node's endpoint can differ from it, and a
- * restart can change it.
- */
-export interface Address {
-  readonly node: string;
-  readonly memberId: MemberId;
-  readonly url: string;
-}
-
 export interface Survey {
-  /** All that the nodes have shown since the start. */
+  /** The addresses that count at this time. */
   readonly addresses: readonly Address[];
   /** The nodes of the file, in its order. */
   readonly nodes: readonly Place[];
@@ -65,15 +56,3 @@ export const votersOf = (members: readonly MemberRecord[]): MemberRecord[] => me
 
 export const servingIn = ({ nodes, others }: Pick<Survey, "nodes" | "others">): Place<Serving>[] =>
   [...nodes, ...others.values()].flatMap(({ answer, ...place }) => (isFailure(answer) ? [] : { ...place, answer }));
-
-/** The addresses that a node's answer shows. */
-export const addressesOf = (node: string, { memberId, members }: Pick<Serving, "memberId" | "members">): Address[] =>
-  members.flatMap((it) => (it.memberId === memberId ? it.clientUrls.map((url) => ({ node, memberId, url })) : []));
-
-/** Returns the name of the node at which the member must serve. Undefined for a new address, and for an unstarted member. */
-export function nodeOf(addresses: readonly Address[], { memberId, clientUrls }: MemberRecord): string | undefined {
-  const matches = addresses.filter(({ url }) => clientUrls.includes(url));
-  const nodes = [...new Set(matches.map(({ node }) => node))];
-  // Members on different hosts can all advertise localhost.
-  return matches.find((it) => it.memberId === memberId)?.node ?? (nodes.length === 1 ? nodes[0] : undefined);
-}

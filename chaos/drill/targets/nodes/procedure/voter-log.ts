@@ -4,8 +4,9 @@
  */
 import type { MemberRecord } from "../../../../../core/index.ts";
 import { hasWaited } from "../../../load/timers.ts";
+import { type Address, nodeOf } from "../cluster-state/addresses.ts";
 import type { ClusterTests } from "../cluster-state/cluster-tests.ts";
-import { type Address, nodeOf, votersOf } from "../cluster-state/survey.ts";
+import { votersOf } from "../cluster-state/survey.ts";
 import type { Node } from "../file/nodes-file.ts";
 import type { NodeObserver } from "../observe/node-observer.ts";
 import type { Voters } from "./quorum-losses.ts";
@@ -38,13 +39,9 @@ export class VoterLog {
     this.#asking = tests ? nodes.map((node) => this.#ask(node, tests, observer.slowness * askEveryMs)) : [];
   }
 
-  /**
-   * In the order of time. An address counts for earlier lists too: a member may stop right after it has advertised a new one,
-   * so that its node shows it only at its return.
-   */
+  /** In the order of time. */
   get samples(): Voters[] {
-    const addresses = this.#tests?.addresses ?? [];
-    return [this.#first, ...this.#lists.map((list) => sampleOf(list, addresses))];
+    return [this.#first, ...this.#lists.map((list) => sampleOf(list, this.#tests?.addresses.at(list.atMs) ?? []))];
   }
 
   /** When a node of the file was last known as a voter. Infinite if one still is. */
