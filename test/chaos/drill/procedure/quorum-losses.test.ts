@@ -13,7 +13,7 @@ import type { Attempt } from "../../../../scenarios/impact/attempts.ts";
 type Period = readonly [fromMs: number, toMs: number];
 
 const names = ["n1", "n2", "n3"];
-const all: Voters = { atMs: 0, count: 3, nodes: names, unstarted: [] };
+const all: Voters = { atMs: 0, count: 3, nodes: names, possibleNodes: [], unstarted: [] };
 
 function trackOf(period: Period | undefined): Track {
   const track = new Track();
@@ -66,6 +66,16 @@ const second: Period = [1_000, 2_000];
 
 test("a restart of all members at once is a loss, even if it is short", () => {
   expect(lossesOf([second, second, second], second)).toEqual([{ fromMs: 1_000, toMs: 2_000, silent: names }]);
+});
+
+test("the absence of a node that is only possibly a voter is a doubt", () => {
+  const without = { ...all, nodes: ["n2", "n3"] };
+  const findingsWith = (voters: Voters) => findIn([second, second], second, { voters: [voters] });
+  expect(findingsWith(without)).toMatchObject({ losses: [], unproven: [] });
+  expect(findingsWith({ ...without, possibleNodes: ["n1"] })).toMatchObject({
+    losses: [],
+    unproven: [{ silent: ["n1", "n2"], isSeen: false }],
+  });
 });
 
 test("a loss names its nodes in the order of the file, however the cluster lists them", () => {

@@ -43,14 +43,27 @@ export class AddressLog {
   }
 
   /**
-   * A later address counts from its first answer, because the member may have run elsewhere until then. If the member has
-   * moved on, the address counts until its last answer.
+   * A later address counts from its first answer, because the member may have run elsewhere until then. If the member runs
+   * at another address at the end, the address counts until its last answer.
    */
   at(atMs: number): Address[] {
     const later = [...this.#later.values()].filter(
       ({ memberId, firstMs, lastMs }) => firstMs <= atMs && (atMs <= lastMs || !this.#moved.includes(memberId)),
     );
     return [...this.ofStart, ...later];
+  }
+
+  /**
+   * Adds the addresses with which a node's member returns later. It may have advertised one and stopped before its first
+   * answer, or it may have run elsewhere in between.
+   */
+  possibleAt(atMs: number): Address[] {
+    const known = this.at(atMs);
+    const returning = [...this.#later.values()].filter(
+      ({ node, memberId, firstMs }) =>
+        firstMs > atMs && known.some((it) => it.node === node && it.memberId === memberId),
+    );
+    return [...known, ...returning];
   }
 }
 

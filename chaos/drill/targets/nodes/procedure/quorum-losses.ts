@@ -14,6 +14,8 @@ export interface Voters {
   readonly count: number;
   /** The nodes of the file among them. */
   readonly nodes: readonly string[];
+  /** Further nodes that may be among them. Their absence gives only a doubt. */
+  readonly possibleNodes: readonly string[];
   /** Those that have never started. They count as silent. */
   readonly unstarted: readonly string[];
 }
@@ -77,7 +79,12 @@ export function quorumLossesOf(observed: ObservedProcedure): QuorumFindings {
   const minorities = periodsOf(observed, ({ proven }) => proven, lacksMajority);
   const { losses, unseen } = lossesIn(observed, minorities);
   if (observed.calls.type === "writes") return { losses, unseen, unproven: [] };
-  const suspects = periodsOf(observed, ({ proven, possible }) => [...proven, ...possible], lacksMajority);
+  const voters = observed.voters.map((it) => ({ ...it, nodes: [...it.nodes, ...it.possibleNodes] }));
+  const suspects = periodsOf(
+    { ...observed, voters },
+    ({ proven, possible }) => [...proven, ...possible],
+    lacksMajority,
+  );
   const unproven = joined(suspects)
     .filter((it) => !losses.some((loss) => overlap(it, loss)))
     .map((it) => ({ ...it, silent: mostSilentIn(it, suspects), isSeen: mostSilentIn(it, minorities).length > 0 }));

@@ -4,7 +4,7 @@
  */
 import type { MemberRecord } from "../../../../../core/index.ts";
 import { hasWaited } from "../../../load/timers.ts";
-import { type Address, nodeOf } from "../cluster-state/addresses.ts";
+import { type Address, type AddressLog, nodeOf } from "../cluster-state/addresses.ts";
 import type { ClusterTests } from "../cluster-state/cluster-tests.ts";
 import { votersOf } from "../cluster-state/survey.ts";
 import type { Node } from "../file/nodes-file.ts";
@@ -31,7 +31,8 @@ export class VoterLog {
   readonly #asking: readonly Promise<void>[];
 
   constructor(nodes: readonly Node[], observer: NodeObserver, tests: ClusterTests | undefined) {
-    this.#first = { atMs: performance.now(), count: nodes.length, nodes: nodes.map(({ name }) => name), unstarted: [] };
+    const names = nodes.map(({ name }) => name);
+    this.#first = { atMs: performance.now(), count: nodes.length, nodes: names, possibleNodes: [], unstarted: [] };
     this.#tests = tests;
     this.#nodes = nodes;
     this.#observer = observer;
@@ -41,7 +42,7 @@ export class VoterLog {
 
   /** In the order of time. */
   get samples(): Voters[] {
-    return [this.#first, ...this.#lists.map((list) => sampleOf(list, this.#tests?.addresses.at(list.atMs) ?? []))];
+    return [this.#first, ...this.#lists.map((list) => sampleOf(list, this.#tests?.addresses))];
   }
 
   /** When a node of the file was last known as a voter. Infinite if one still is. */
@@ -90,11 +91,15 @@ export class VoterLog {
   }
 }
 
-function sampleOf({ atMs, members }: MemberList, addresses: readonly Address[]): Voters {
+function sampleOf({ atMs, members }: MemberList, log: AddressLog | undefined): Voters {
   const voters = votersOf(members);
-  const nodes = new Set(voters.flatMap((voter) => nodeOf(addresses, voter) ?? []));
+  const nodesBy = (addresses: readonly Address[] = []): string[] => [
+    ...new Set(voters.flatMap((voter) => nodeOf(addresses, voter) ?? [])),
+  ];
+  const nodes = nodesBy(log?.at(atMs));
+  const possibleNodes = nodesBy(log?.possibleAt(atMs)).filter((it) => !nodes.includes(it));
   const unstarted = voters.flatMap(({ name, memberId }) =>
     name === "" ? `the unstarted voter ${memberId.toString(16)}` : [],
   );
-  return { atMs, count: voters.length, nodes: [...nodes], unstarted };
+  return { atMs, count: voters.length, nodes, possibleNodes, unstarted };
 }
