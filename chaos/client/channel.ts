@@ -22,6 +22,22 @@ interface Connection {
 const hasFailed = ({ client }: Connection): boolean =>
   client.getChannel().getConnectivityState(false) === connectivityState.TRANSIENT_FAILURE;
 
+/**
+ * Replaces `waitForReady` of grpc-js, which starts a channel again if it is closed during the wait. That channel reconnects
+ * forever, and its attempts at an unreachable host keep the process alive.
+ */
+function whenReady({ client }: Connection, withinMs: number, done: (isReady: boolean) => void): void {
+  const channel = client.getChannel();
+  const deadline = Date.now() + withinMs;
+  const check = (timeout?: Error): void => {
+    const state = channel.getConnectivityState(false);
+    if (timeout !== undefined || state === connectivityState.SHUTDOWN) done(false);
+    else if (state === connectivityState.READY) done(true);
+    else channel.watchConnectivityState(channel.getConnectivityState(true), deadline, check);
+  };
+  setImmediate(check);
+}
+
 /** Gives each call the current connection. */
 export class Channel {
   readonly #connect: () => Client;
@@ -58,9 +74,7 @@ export class Channel {
 
   /** Whether it is connected, or connects within the time. */
   isReachable(timeoutMs: number): Promise<boolean> {
-    return new Promise((resolve) =>
-      this.#current.client.waitForReady(Date.now() + timeoutMs, (error) => resolve(error === undefined)),
-    );
+    return new Promise((resolve) => whenReady(this.#current, timeoutMs, resolve));
   }
 
   close(): void {
@@ -80,9 +94,9 @@ export class Channel {
     const old = this.#current;
     const fresh = this.#add();
     this.#isReplacing = true;
-    fresh.client.waitForReady(Date.now() + withinMs, (error) => {
+    whenReady(fresh, withinMs, (isReady) => {
       this.#isReplacing = false;
-      const takesOver = error === undefined && this.#silence !== undefined;
+      const takesOver = isReady && this.#silence !== undefined;
       if (takesOver) {
         this.#current = fresh;
         this.#silence = undefined;
