@@ -100,11 +100,12 @@ test("a new client URL belongs to a node from its first answer there, and until 
   expect(nodesAt()).toEqual([undefined, "n3", "n3", undefined]);
 });
 
-test("before its first answer, a new client URL possibly belongs to a node only if its member was there before", () => {
+test.for([m3, renamed])("a member may be at a node between two of its answers there ($clientUrls)", (returned) => {
   const log = new AddressLog(start);
-  log.noteAnswer("n3", { memberId: m3.memberId, members: [renamed] }, 10);
+  log.noteAnswer("n3", { memberId: m3.memberId, members: [returned] }, 10);
   log.noteAnswer("n2", { memberId: m4.memberId, members: [m4] }, 10);
-  expect([renamed, m4].map((it) => nodeOf(log.possibleAt(5), it))).toEqual(["n3", undefined]);
+  expect([m3, m4].map(({ memberId }) => log.nodeAround(5, memberId))).toEqual(["n3", undefined]);
+  expect(log.nodeAround(15, m3.memberId)).toBeUndefined();
 });
 
 test("a silent member with a new client URL is down only if its node has shown that URL", () => {

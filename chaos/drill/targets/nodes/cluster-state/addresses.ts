@@ -54,16 +54,14 @@ export class AddressLog {
   }
 
   /**
-   * Adds the addresses with which a node's member returns later. It may have advertised one and stopped before its first
-   * answer, or it may have run elsewhere in between.
+   * Returns the node at which the member answers both before and after that time. If it has an unknown URL in between, it may
+   * have stopped before its first answer with that URL, or it may have run elsewhere.
    */
-  possibleAt(atMs: number): Address[] {
-    const known = this.at(atMs);
-    const returning = [...this.#later.values()].filter(
-      ({ node, memberId, firstMs }) =>
-        firstMs > atMs && known.some((it) => it.node === node && it.memberId === memberId),
-    );
-    return [...known, ...returning];
+  nodeAround(atMs: number, id: MemberId): string | undefined {
+    const known = this.at(atMs).filter(({ memberId }) => memberId === id);
+    return [...this.#later.values()].find(
+      ({ node, memberId, lastMs }) => memberId === id && lastMs > atMs && known.some((it) => it.node === node),
+    )?.node;
   }
 }
 

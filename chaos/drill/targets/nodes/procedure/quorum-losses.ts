@@ -14,7 +14,7 @@ export interface Voters {
   readonly count: number;
   /** The nodes of the file among them. */
   readonly nodes: readonly string[];
-  /** Further nodes that may be among them. Their absence gives only a doubt. */
+  /** Further nodes that may be among them. Their absence can make the check unknown, but proves no loss. */
   readonly possibleNodes: readonly string[];
   /** Those that have never started. They count as silent. */
   readonly unstarted: readonly string[];

@@ -4,7 +4,7 @@
  */
 import type { MemberRecord } from "../../../../../core/index.ts";
 import { hasWaited } from "../../../load/timers.ts";
-import { type Address, type AddressLog, nodeOf } from "../cluster-state/addresses.ts";
+import { type AddressLog, nodeOf } from "../cluster-state/addresses.ts";
 import type { ClusterTests } from "../cluster-state/cluster-tests.ts";
 import { votersOf } from "../cluster-state/survey.ts";
 import type { Node } from "../file/nodes-file.ts";
@@ -93,11 +93,11 @@ export class VoterLog {
 
 function sampleOf({ atMs, members }: MemberList, log: AddressLog | undefined): Voters {
   const voters = votersOf(members);
-  const nodesBy = (addresses: readonly Address[] = []): string[] => [
-    ...new Set(voters.flatMap((voter) => nodeOf(addresses, voter) ?? [])),
-  ];
-  const nodes = nodesBy(log?.at(atMs));
-  const possibleNodes = nodesBy(log?.possibleAt(atMs)).filter((it) => !nodes.includes(it));
+  const addresses = log?.at(atMs) ?? [];
+  const nodes = [...new Set(voters.flatMap((voter) => nodeOf(addresses, voter) ?? []))];
+  const possibleNodes = voters
+    .flatMap(({ memberId }) => log?.nodeAround(atMs, memberId) ?? [])
+    .filter((it) => !nodes.includes(it));
   const unstarted = voters.flatMap(({ name, memberId }) =>
     name === "" ? `the unstarted voter ${memberId.toString(16)}` : [],
   );
