@@ -26,8 +26,9 @@ beforeAll(() => {
 beforeEach(({ skip }) => skip(reason !== undefined, reason));
 afterAll(() => rmSync(folder, { recursive: true }));
 
+/** The probe takes 99 for a closed descriptor, but it can inherit that one from an earlier test in this process. */
 const realLines = (topic: string, cwd: string) =>
-  execFileSync(probe, [topic], { cwd, encoding: "utf8" }).trimEnd().split("\n");
+  execFileSync("bash", ["-c", 'exec "$0" "$1" 99<&-', probe, topic], { cwd, encoding: "utf8" }).trimEnd().split("\n");
 
 /** A machine whose syncs take time, and which makes the faults for which the probe asks. */
 function newMachine() {
