@@ -71,6 +71,7 @@ export function linesOfGaps(
   const named = entriesOf("name").filter(({ kind, name }) => !(kind === "fault" && isAmongNever(name)));
   const rankOf = ({ kind, isRequired }: Untested): number => (isRequired ? 0 : kind === "missing" ? 2 : 1);
   const urgent = entriesOf("reason").sort((a, b) => rankOf(a) - rankOf(b));
+  const cutOffs = entries.filter(isCutOff).map(({ reason }) => reason);
   const lines = [
     ...firstRows("untested", urgent.map(untestedText), reasonsShownMax),
     ...row("untested", namesText([...never.map((name) => ({ kind: "fault", name }) as const), ...named])),
@@ -82,7 +83,7 @@ export function linesOfGaps(
   return [
     ...details(lines, verdict === "violated"),
     ...untested.filter(({ isWarning }) => isWarning).flatMap((it) => row("warning", untestedText(it))),
-    ...entries.filter(isCutOff).flatMap(({ reason }) => row("limit", reason)),
+    ...firstRows("limit", cutOffs, reasonsShownMax),
   ];
 }
 

@@ -4,6 +4,7 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
+import { cutOff } from "../../reports/campaign/cut-off.ts";
 import { withSearchLimit } from "../../reports/campaign/longer-search.ts";
 import { runMerge } from "../../reports/campaign/merge-command.ts";
 import { runCheck } from "../../reports/cli/check-command.ts";
@@ -187,6 +188,19 @@ test("only a search names the faults that never occurred, each once and as a use
     "untested faults fullDisk, lostDisk, operation compact (see --verbose)",
   ]);
   expect(linesOfGaps(judgement)).toEqual([]);
+});
+
+test("of much work that was cut off, the terminal shows a few entries, and counts the others", () => {
+  const untested = [1, 2, 3, 4, 5].map((seed) => cutOff(`the shrinking of seed ${seed}`, "finish it"));
+  const lines = linesOfGaps(judge({ runs: [{ ...run, untested }] }));
+  const limits = (isVerbose: boolean) => shown(lines, isVerbose).filter((line) => line.startsWith("limit"));
+  expect(limits(false)).toEqual([
+    "limit    the time limit cut off the shrinking of seed 1; finish it",
+    "limit    the time limit cut off the shrinking of seed 2; finish it",
+    "limit    the time limit cut off the shrinking of seed 3; finish it",
+    "limit    2 more, which --verbose lists",
+  ]);
+  expect(limits(true).filter((line) => line.includes("cut off"))).toHaveLength(untested.length);
 });
 
 test("the command for a longer search keeps all but the limits", () => {
