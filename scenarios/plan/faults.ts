@@ -765,6 +765,9 @@ export function repairOf(fault: Fault): Fault | undefined {
 export const isRepair = (fault: Fault): boolean =>
   faultTable[fault.fault].isRepair === true || (fault.fault === "slowDisk" && fault.byMs === 0);
 
+/** Whether it can keep stored data from a program, which may then take that data for wrong. */
+export const failsRead = (fault: Fault): boolean => faultTable[fault.fault].traits.kind === "failedRead";
+
 /** As {@link isRepair}, for the name in a history. */
 export const isRepairName = (name: string): boolean => isFaultName(name) && faultTable[name].isRepair === true;
 

@@ -5,6 +5,7 @@
 import { leaseIdOf, type Request, refusals } from "../../core/index.ts";
 import { unaryCalls } from "../../core/wire/calls.ts";
 import type { Later } from "../later.ts";
+import { faultsWith } from "../plan/faults.ts";
 import { listAlarms } from "../session/alarm-disarmer.ts";
 import { requestOf } from "../session/convert.ts";
 import type { Transport } from "./calls/transport.ts";
@@ -21,6 +22,8 @@ const retryMs = 100;
 const quietLooksMin = 15;
 /** An alarm that outlasts the disarming has another cause, such as the program's own data. */
 const looksMax = 120;
+/** These faults can leave a member without space, so that it raises an alarm. */
+const alarmFaults: readonly string[] = faultsWith(({ kind }) => kind === "fullDisk" || kind === "failedWrite");
 /** The only key that Faultline reads or writes. */
 export const operatorKey = "faultline/revision";
 const read = requestOf({ op: "range", key: operatorKey, countOnly: true });
@@ -82,7 +85,7 @@ export class Operator {
    * @param made the faults so far
    */
   untilServing(isExpected: (member: number) => boolean, made: readonly MadeFault[], done: () => void): void {
-    const mayHaveAlarm = made.some(({ fault }) => fault.fault === "fillDisk" || fault.fault === "failFile");
+    const mayHaveAlarm = made.some(({ fault }) => alarmFaults.includes(fault.fault));
     const asked = mayHaveAlarm ? this.#members.find((each) => isExpected(each)) : undefined;
     const askFrom = (first: number): void => {
       const member = this.#members.slice(first).find((each) => isExpected(each));

@@ -20,7 +20,7 @@ import { type ExitStatus, isCrashSignal, statusText } from "../../drive/exit.ts"
 import { endingEntryIn } from "../../drive/logs/crash-log.ts";
 import { doubtOf, type Untested } from "../../findings/untested.ts";
 import { printable } from "../../log/identity.ts";
-import { type Fault, faultTable, isRepair } from "../../plan/faults.ts";
+import { type Fault, failsRead, faultTable, isRepair } from "../../plan/faults.ts";
 import type { Destruction, PointFault } from "../../plan/folder-plan.ts";
 import type { Plan } from "../../plan/plan.ts";
 import { titleOf } from "../copy/copy.ts";
@@ -381,7 +381,7 @@ export class CommandCheck {
 
   #rulingOn(failure: FailedCommand): Ruling {
     // A check in the recovery runs again without faults, and the command on a copy is judged by its files.
-    const mayBeOfDisk = !isBug(failure) || isAssertion(failure) || this.#faults.at(-1)?.fault === "failRead";
+    const mayBeOfDisk = !isBug(failure) || isAssertion(failure) || this.#faults.slice(-1).some(failsRead);
     const isJudgedLater = this.phase === "recovery" ? mayBeOfDisk : this.#folder.copy && failure.isDriver;
     if (failure.diskError && isJudgedLater) return { type: "interrupted", by: "disk error" };
     const ruling = rulingOnCommand(failure);

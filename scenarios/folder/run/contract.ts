@@ -15,6 +15,7 @@ import { type Failure, faultReachMs, isBug } from "../../drive/excuses/excuse.ts
 import { claimOf } from "../../drive/excuses/words.ts";
 import { type ExitStatus, isCrashSignal, statusText } from "../../drive/exit.ts";
 import { diskWords } from "../../log/runtimes/expected.ts";
+import { failsRead } from "../../plan/faults.ts";
 import { testMachine } from "../folder.ts";
 import { hasAnswer, type Request, type Requests } from "../requests/requests.ts";
 import { longOutagesAt } from "./long-outages.ts";
@@ -71,7 +72,7 @@ export function rulingOnCommand(command: FailedCommand): Ruling {
   if (faults.length === 0 || isCrash || brokenAssertion.test(message)) return { type: "violation" };
   const by = interruptionOf(command);
   // After a failed read, a correct program may call its data wrong.
-  const isAccused = wrongDataWords.test(message) && faults.every(({ fault }) => fault.fault !== "failRead");
+  const isAccused = wrongDataWords.test(message) && !faults.some(({ fault }) => failsRead(fault));
   const doubt = isAccused ? undefined : doubtAbout(command);
   // A clean-up can print its own error after an assertion. But a retry can also have overcome that assertion.
   const hasAsserted = !command.test && command.lines.some((line) => /assertion failed|AssertionError/i.test(line));
