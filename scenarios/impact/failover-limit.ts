@@ -47,7 +47,7 @@ export function checkFailoverLimit(
 }
 
 const momentText = (impact: FaultImpact | undefined): string =>
-  impact ? `after ${faultText(impact)}` : "outside the faults";
+  impact ? `after ${faultText(impact)}` : "at a time without a known fault or outage";
 
 const faultText = ({ fault, nodes }: FaultImpact): string =>
   fault === outageFault

@@ -164,7 +164,7 @@ function entryOf(met: Met, isWarning: boolean): Untested {
   return {
     kind: "missing",
     name: met.subject,
-    reason: `a node ${phraseOf(met)}, ${lackOf(met)}`,
+    reason: `a node ${phraseOf(met)}, ${lackOf(met)}; if your real machines lack it too, add it to "absent"`,
     isLasting: true,
     ...(isWarning && { isWarning }),
   };

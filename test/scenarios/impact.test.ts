@@ -128,7 +128,8 @@ test("an election after the repair of a follower is not that fault's failover", 
 const outage = [...before, ...puts("n2", 1_100, 3_900, false), ...puts("n2", 4_000, 7_000)];
 
 test("the limit also applies before the first fault, and in a run without faults", () => {
-  const detail = "outside the faults, no write was acknowledged for 3000 ms; the limit is 2000 ms";
+  const detail =
+    "at a time without a known fault or outage, no write was acknowledged for 3000 ms; the limit is 2000 ms";
   expect(measured([["kill", "n1", 6_000, 6_010]], outage).check(2_000)).toMatchObject({ verdict: "violated", detail });
   expect([2_000, 3_000].map((ms) => measured([], outage).check(ms).verdict)).toEqual(["violated", "holds"]);
   expect(measured([], []).check(1)).toMatchObject({ judged: 0, violations: [] });

@@ -23,7 +23,9 @@ test("each probe is listed once, with its place", async () => {
   const { verdict, missing } = await runOf("probe");
   expect(verdict).toBe("holds");
   expect(missing?.map(({ name }) => name)).toEqual(["/.dockerenv", "process.binding", "/proc/self/cgroup"]);
-  expect(missing?.[0]?.reason).toMatch(/^a node reads \/.dockerenv at needy-server.mjs:\d+:\d+, which/);
+  expect(missing?.[0]?.reason).toMatch(
+    /^a node reads \/.dockerenv at needy-server.mjs:\d+:\d+, which.* add it to "absent"$/,
+  );
 });
 
 test.each(["probe-unsynced", "probe-crash", "probe-early", "optional-unsynced", "optional-crash", "library-early"])(
