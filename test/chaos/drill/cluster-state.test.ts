@@ -7,6 +7,7 @@ import { awaitedIn, compareWithStart } from "../../../chaos/drill/targets/nodes/
 import { works } from "../../../chaos/drill/targets/nodes/cluster-state/peer-evidence.ts";
 import type { End, Failure, Place, Serving } from "../../../chaos/drill/targets/nodes/cluster-state/survey.ts";
 import { KeyScope } from "../../../chaos/drill/targets/nodes/keys/key-scope.ts";
+import { sampleOf } from "../../../chaos/drill/targets/nodes/procedure/voter-log.ts";
 import { clusterIdOf, type MemberRecord, memberIdOf, revisionOf, termOf } from "../../../core/index.ts";
 import { harmOfRule } from "../../../reports/explain/rule-names.ts";
 import { checkHistory } from "../../../reports/files/history/check-history.ts";
@@ -107,6 +108,17 @@ test.for([m3, renamed])("a member may be at a node between two of its answers th
   expect([m3, m4].map(({ memberId }) => log.nodeAround(5, memberId))).toEqual(["n3", undefined]);
   expect(log.nodeAround(15, m3.memberId)).toBeUndefined();
 });
+
+test.for([m3, renamed])(
+  "a voter with an unknown URL is a possible node if it answers there later ($clientUrls)",
+  (returned) => {
+    const log = new AddressLog(start);
+    const sample = () => sampleOf({ atMs: 5, members: [m1, m2, renamed] }, log);
+    expect(sample()).toMatchObject({ count: 3, nodes: ["n1", "n2"], possibleNodes: [] });
+    log.noteAnswer("n3", { memberId: m3.memberId, members: [returned] }, 10);
+    expect(sample()).toMatchObject({ count: 3, nodes: ["n1", "n2"], possibleNodes: ["n3"] });
+  },
+);
 
 test("a silent member with a new client URL is down only if its node has shown that URL", () => {
   const members = [m1, m2, renamed];

@@ -74,7 +74,7 @@ test("the absence of a node that is only possibly a voter is a doubt", () => {
   expect(findingsWith(without)).toMatchObject({ losses: [], unproven: [] });
   expect(findingsWith({ ...without, possibleNodes: ["n1"] })).toMatchObject({
     losses: [],
-    unproven: [{ silent: ["n1", "n2"], isSeen: false }],
+    unproven: [{ silent: ["n1", "n2"], cause: "address" }],
   });
 });
 
@@ -161,17 +161,18 @@ test("served reads end no doubt, because a restart can fall between two", () => 
   const unproven = { fromMs: 1_000, toMs: 2_000, silent: ["n1", "n2"] };
   expect(findIn([], undefined, { possible: [second, second] })).toMatchObject({
     losses: [],
-    unproven: [{ ...unproven, isSeen: false }],
+    unproven: [{ ...unproven, cause: "delay" }],
   });
-  expect(findIn([second, second])).toMatchObject({ losses: [], unproven: [{ ...unproven, isSeen: true }] });
+  expect(findIn([second, second])).toMatchObject({ losses: [], unproven: [{ ...unproven, cause: "silence" }] });
 });
 
 test("doubts of one kind share a sentence", () => {
-  const doubt = { fromMs: 0, toMs: 300, silent: ["n1", "n2"], isSeen: false };
-  expect(unprovenTexts([doubt, { ...doubt, toMs: 700 }, { ...doubt, isSeen: true }])).toEqual([
+  const doubt = { fromMs: 0, toMs: 300, silent: ["n1", "n2"], cause: "delay" } as const;
+  expect(unprovenTexts([doubt, { ...doubt, toMs: 700 }, { ...doubt, cause: "silence" }])).toEqual([
     expect.stringContaining("were silent at the same time (n1, n2; for up to 0.3 s)"),
     expect.stringContaining("were away at the same time (n1, n2; 2 times, for up to 0.7 s)"),
   ]);
+  expect(unprovenTexts([{ ...doubt, cause: "address" }])).toEqual([expect.stringContaining("a new client URL")]);
 });
 
 test("a voter that has never started is silent, also if the drill hears of it only during the halt", () => {

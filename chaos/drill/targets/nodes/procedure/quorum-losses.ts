@@ -69,8 +69,12 @@ interface QuorumFindings {
 }
 
 interface Doubt extends QuorumLoss {
-  /** For a part of this time, half of the voters or more were certainly silent, but a node served a read. */
-  readonly isSeen: boolean;
+  /**
+   * - "silence": for a part of this time, half of the voters or more were certainly silent, but a node served a read.
+   * - "delay": the drill has stalled, or noticed a change late.
+   * - "address": the majority depends on a member that may have run at another address.
+   */
+  readonly cause: "silence" | "delay" | "address";
 }
 
 type AbsencesOf = (node: ObservedNode) => readonly Period[];
@@ -80,14 +84,16 @@ export function quorumLossesOf(observed: ObservedProcedure): QuorumFindings {
   const { losses, unseen } = lossesIn(observed, minorities);
   if (observed.calls.type === "writes") return { losses, unseen, unproven: [] };
   const voters = observed.voters.map((it) => ({ ...it, nodes: [...it.nodes, ...it.possibleNodes] }));
-  const suspects = periodsOf(
-    { ...observed, voters },
-    ({ proven, possible }) => [...proven, ...possible],
-    lacksMajority,
-  );
+  const allAbsencesOf: AbsencesOf = ({ proven, possible }) => [...proven, ...possible];
+  const suspects = periodsOf({ ...observed, voters }, allAbsencesOf, lacksMajority);
+  const suspectsAtKnownUrls = periodsOf(observed, allAbsencesOf, lacksMajority);
+  const causeOf = (doubt: Period): Doubt["cause"] => {
+    if (mostSilentIn(doubt, minorities).length > 0) return "silence";
+    return mostSilentIn(doubt, suspectsAtKnownUrls).length > 0 ? "delay" : "address";
+  };
   const unproven = joined(suspects)
     .filter((it) => !losses.some((loss) => overlap(it, loss)))
-    .map((it) => ({ ...it, silent: mostSilentIn(it, suspects), isSeen: mostSilentIn(it, minorities).length > 0 }));
+    .map((it) => ({ ...it, silent: mostSilentIn(it, suspects), cause: causeOf(it) }));
   return { losses, unseen, unproven };
 }
 
@@ -215,15 +221,21 @@ export function unseenText({ fromMs, toMs }: Period, electionsMs: number, denial
     : `the drill could not see the quorum for ${length}, because the cluster refused its user (${denial}); give it a user that the command does not change`;
 }
 
-/** One sentence for the seen doubts, and one for the others. */
+const doubtTexts: { readonly [Cause in Doubt["cause"]]: (when: string) => string } = {
+  silence: (when) =>
+    `half of the voters or more were silent at the same time (${when}), so the cluster may have had no quorum between two reads; let the command wait until a member serves before it stops the next`,
+  delay: (when) =>
+    `the drill could not see whether half of the voters were away at the same time (${when}); let the command wait until a member serves and one second more, or run the drill on a machine with less load`,
+  address: (when) =>
+    `half of the voters or more were silent at their endpoints (${when}), but a member with a new client URL may have run at that address; let the command wait until that member serves at its endpoint before it stops another`,
+};
+
+/** One sentence for each cause. */
 export const unprovenTexts = (doubts: readonly Doubt[]): string[] =>
-  [true, false].flatMap((isSeen) => {
-    const own = doubts.filter((it) => it.isSeen === isSeen);
+  Object.entries(doubtTexts).flatMap(([cause, textOf]) => {
+    const own = doubts.filter((it) => it.cause === cause);
     if (own.length === 0) return [];
     const names = [...new Set(own.flatMap(({ silent }) => silent))].join(", ");
     const length = secondsText(Math.max(100, ...own.map(({ fromMs, toMs }) => toMs - fromMs)));
-    const when = `${names}; ${own.length > 1 ? `${own.length} times, ` : ""}for up to ${length}`;
-    return isSeen
-      ? `half of the voters or more were silent at the same time (${when}), so the cluster may have had no quorum between two reads; let the command wait until a member serves before it stops the next`
-      : `the drill could not see whether half of the voters were away at the same time (${when}); let the command wait until a member serves and one second more, or run the drill on a machine with less load`;
+    return textOf(`${names}; ${own.length > 1 ? `${own.length} times, ` : ""}for up to ${length}`);
   });

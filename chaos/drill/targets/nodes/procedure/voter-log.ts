@@ -91,7 +91,8 @@ export class VoterLog {
   }
 }
 
-function sampleOf({ atMs, members }: MemberList, log: AddressLog | undefined): Voters {
+/** Decides which nodes of the file the voters of a list are, or may be. */
+export function sampleOf({ atMs, members }: MemberList, log: AddressLog | undefined): Voters {
   const voters = votersOf(members);
   const addresses = log?.at(atMs) ?? [];
   const nodes = [...new Set(voters.flatMap((voter) => nodeOf(addresses, voter) ?? []))];
