@@ -11,7 +11,7 @@
  * Source: etcd v3 API, Cluster; etcd operations guide, runtime reconfiguration.
  */
 import { type MemberId, type MemberRecord, memberIdOf, type Request, unreachable } from "../../core/index.ts";
-import type { Fault, FaultTarget } from "../plan/faults.ts";
+import { type Fault, type FaultTarget, faultTable } from "../plan/faults.ts";
 import type { Plan } from "../plan/plan.ts";
 import { type CallOutput, OperatorCall, type OperatorResult } from "./operator-call.ts";
 
@@ -24,7 +24,10 @@ export const isMembershipFault = (fault: Fault): fault is MembershipFault =>
 /** Whether the plan contains membership changes, or faults after which alarms must be disarmed. */
 export const needsOperator = ({ faults, members }: Pick<Plan, "faults" | "members">): boolean =>
   members.some(({ config }) => Object.hasOwn(config, "quotaBytes")) ||
-  faults.some(({ fault }) => isMembershipFault(fault) || fault.fault === "fillDisk" || fault.fault === "disarmAlarms");
+  faults.some(
+    ({ fault }) =>
+      isMembershipFault(fault) || faultTable[fault.fault].traits.kind === "fullDisk" || fault.fault === "disarmAlarms",
+  );
 
 /** A change whose roles ("leader", "follower") have been replaced by member names. */
 export interface MemberChange {

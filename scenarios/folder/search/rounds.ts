@@ -6,7 +6,7 @@ import { assert, type Random } from "../../../core/index.ts";
 import { generatePlan } from "../../generate/generate-plan.ts";
 import { countedKindOf, kindsOfFault, type Possibilities } from "../../plan/counted-faults.ts";
 import { isKind } from "../../plan/fault-names.ts";
-import { type Fault, faultNames, faultTable, isRepair } from "../../plan/faults.ts";
+import { type Fault, type FaultName, faultNames, faultTable, isRepair } from "../../plan/faults.ts";
 import type { Plan } from "../../plan/plan.ts";
 import type { WorldProfile } from "../../plan/profile.ts";
 import { oneOf, someOf } from "../../random-values.ts";
@@ -66,7 +66,8 @@ function factsOf(folder: TestFolder): StoreFacts {
   );
   if (isExceptedAtAll(folder, "longOutage") || folder.commandMs < patientCommandMs) excluded.push("longOutage");
   // An interrupt waits at all machines, so it could hit the commands. The faults at points take its place.
-  const except = Object.fromEntries([...excluded, "interrupt", "clockJump"].map((name) => [name, "a folder lacks it"]));
+  const lacked: readonly FaultName[] = ["interrupt", "clockJump"];
+  const except = Object.fromEntries([...excluded, ...lacked].map((name) => [name, "a folder lacks it"]));
   // A sole service has links too: those to the commands.
   return {
     nodes: Math.max(2, victimsOf(folder).length),
