@@ -65,7 +65,7 @@ const rulesByHarm: { readonly [harm: string]: string } = {
     committed-differs`,
   "a corruption alarm is wrong or missing": "corruption-alarm alarm-overdue corruption-missed",
   "split brain": "two-leaders",
-  "a node breaks a rule that prevents two leaders": `voted-twice vote-not-durable term-not-durable term-fell elected-without-quorum
+  "a broken rule can lead to two leaders": `voted-twice vote-not-durable term-not-durable term-fell elected-without-quorum
     candidate-without-vote candidate-with-old-configuration two-changes-at-once leader-without-quorum vote-during-lease
     sole-voter-interferes snapshot-of-follower snapshot-without-leadership`,
   "a connected majority takes no write": "majority-stuck",

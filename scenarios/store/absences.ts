@@ -155,16 +155,21 @@ const mentions = (text: string, mark: string): boolean =>
 
 const phraseOf = ({ action, place }: Met): string => (place === undefined ? action : `${action} at ${place}`);
 
-const lackOf = ({ kind, hasEffect }: Met): string =>
-  kind === "package"
+const isRefusedChange = ({ kind, hasEffect }: Met): boolean => kind === "file" && hasEffect === true;
+
+const lackOf = (met: Met): string =>
+  met.kind === "package"
     ? "which is not installed"
-    : `which the simulated machine ${kind === "file" && hasEffect ? "does not allow" : "lacks"}`;
+    : `which the simulated machine ${isRefusedChange(met) ? "does not allow" : "lacks"}`;
+
+/** A real machine also lacks a file that a node is about to create, but it allows that change. */
+const verbOf = (met: Met): string => (isRefusedChange(met) ? "refuse" : "lack");
 
 function entryOf(met: Met, isWarning: boolean): Untested {
   return {
     kind: "missing",
     name: met.subject,
-    reason: `a node ${phraseOf(met)}, ${lackOf(met)}; if your real machines lack it too, add it to "absent"`,
+    reason: `a node ${phraseOf(met)}, ${lackOf(met)}; if your real machines ${verbOf(met)} it too, add it to "absent" in the store file`,
     isLasting: true,
     ...(isWarning && { isWarning }),
   };
@@ -183,7 +188,7 @@ function withoutViolations<Run extends Judged>(
   const declaration = `absent: [${subjects.slice(0, declaredMax).join(", ")}]`;
   const reason = [
     `${node} ${phrase}, ${lackOf(cause)}, and ${shown.length > 0 ? "fails with that error" : "that may be why the run fails"}`,
-    `if your real machines lack ${subjects.length > 1 ? "these" : "it"} too, add ${declaration} to the store file`,
+    `if your real machines ${verbOf(cause)} ${subjects.length > 1 ? "these" : "it"} too, add ${declaration} to the store file`,
     kind === "package" ? "otherwise install it" : nativeRemedy,
   ].join("; ");
   const earlier = run.checks.find(({ name }) => name === runCompleteCheck);

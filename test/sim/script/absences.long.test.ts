@@ -24,7 +24,7 @@ test("each probe is listed once, with its place", async () => {
   expect(verdict).toBe("holds");
   expect(missing?.map(({ name }) => name)).toEqual(["/.dockerenv", "process.binding", "/proc/self/cgroup"]);
   expect(missing?.[0]?.reason).toMatch(
-    /^a node reads \/.dockerenv at needy-server.mjs:\d+:\d+, which.* add it to "absent"$/,
+    /^a node reads \/.dockerenv at needy-server.mjs:\d+:\d+, which.* add it to "absent" in the store file$/,
   );
 });
 
