@@ -12,6 +12,18 @@ const closingS = 15;
 /** The margin by which a command may outlast `--search-s n`, for the help. */
 export const marginText = `n/5 + ${graceS + closingS} s`;
 
+interface TimeFlags {
+  readonly searchS: number;
+  /** Only if the user has given it. */
+  readonly shrinkS?: number | undefined;
+}
+
+const afterSOf = (searchS: number): number => graceS + searchS / 5;
+
+/** The whole seconds by which a command with these flags may outlast its search. */
+export const marginSOf = ({ searchS, shrinkS = 0 }: TimeFlags): number =>
+  Math.ceil(afterSOf(searchS) + shrinkS + closingS);
+
 /** A run that the limit has ended. */
 export interface CutRun {
   /** For example "steady seed 3". */
@@ -40,9 +52,8 @@ export class TimeLimit {
     interruption.addEventListener("abort", () => this.#controller.abort());
   }
 
-  /** @param flags.shrinkS only if the user has given it */
-  start({ searchS, shrinkS = 0 }: { readonly searchS: number; readonly shrinkS?: number | undefined }): this {
-    const afterS = graceS + searchS / 5;
+  start({ searchS, shrinkS = 0 }: TimeFlags): this {
+    const afterS = afterSOf(searchS);
     this.#searchEndMs = performance.now() + (searchS + afterS / 4) * 1_000;
     this.#endMs = performance.now() + (searchS + afterS + shrinkS) * 1_000;
     setTimeout(() => this.reach(), this.leftMs).unref();

@@ -15,7 +15,7 @@ import { rarestFirst } from "../../reports/explain/campaign/coverage.ts";
 import { KnownCauses } from "../../reports/files/known-causes.ts";
 import { type KnownFailures, openKnownFailures } from "../../reports/files/known-failures.ts";
 import { countText } from "../../reports/html.ts";
-import { type CutRun, TimeLimit, timeLimitOf } from "../../reports/time-limit.ts";
+import { type CutRun, marginSOf, TimeLimit, timeLimitOf } from "../../reports/time-limit.ts";
 import { hangsBusily, hasExceededBudget } from "../../scenarios/budget/excess.ts";
 import { sufficientRuns } from "../../scenarios/findings/account.ts";
 import type { ScopeName } from "../../scenarios/plan/step-plan.ts";
@@ -89,13 +89,16 @@ class Simulation {
 
   async run(argv: readonly string[]): Promise<number> {
     const { search, guest, firstSeed, seeds, shrinking, shard, flags } = this.#campaign;
-    const { excuse, accepted, out, verbose, json = false } = flags;
+    const { excuse, accepted, out, verbose, json = false, searchS, shrinkS } = flags;
     const causes = openKnownFailures({ excuse, accepted });
     const length =
       search === undefined
         ? ""
         : `, a search of ${budgetText(search.budget) || (search.isExhaustive ? "all points" : "the default length")}`;
-    process.stderr.write(`${worldLine(guest)}, from seed ${firstSeed}${length}\n`);
+    const margin = searchS
+      ? `, then up to ${marginSOf({ searchS, shrinkS })} s to finish runs and shrink failures`
+      : "";
+    process.stderr.write(`${worldLine(guest)}, from seed ${firstSeed}${length}${margin}\n`);
     const world = this.#world;
     const { slowRuns } = this.#pool;
     // A pipeline can ask for hours of seeds before a short search. All of them must run, so the time begins after them.

@@ -75,7 +75,7 @@ const ofSim: Commands = [
     ...[shrinkRuns, out, json, verbose],
   ],
   [
-    { flag: "--search-s 60", shows: /a search of 60 s/ },
+    { flag: "--search-s 60", shows: /a search of 60 s.*, then up to \d+ s to finish runs/ },
     { flag: "--no-keep-going", shows: /^violated \d+ runs?, 1 failed/m },
     { flag: "--verify", shows: /--verify/ },
     { flag: "--accepted DIR/accepted", shows: /^ {2}accept /m },
