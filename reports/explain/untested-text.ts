@@ -83,7 +83,7 @@ export function linesOfGaps(
   return [
     ...details(lines, verdict === "violated"),
     ...untested.filter(({ isWarning }) => isWarning).flatMap((it) => row("warning", untestedText(it))),
-    ...firstRows("limit", cutOffs, reasonsShownMax),
+    ...firstRows("limit", cutOffs, verdict === "violated" ? 1 : reasonsShownMax),
   ];
 }
 

@@ -192,7 +192,8 @@ test("only a search names the faults that never occurred, each once and as a use
 
 test("of much work that was cut off, the terminal shows a few entries, and counts the others", () => {
   const untested = [1, 2, 3, 4, 5].map((seed) => cutOff(`the shrinking of seed ${seed}`, "finish it"));
-  const lines = linesOfGaps(judge({ runs: [{ ...run, untested }] }));
+  const judgement = judge({ runs: [{ ...run, untested }] });
+  const lines = linesOfGaps(judgement);
   const limits = (isVerbose: boolean) => shown(lines, isVerbose).filter((line) => line.startsWith("limit"));
   expect(limits(false)).toEqual([
     "limit    the time limit cut off the shrinking of seed 1; finish it",
@@ -201,6 +202,10 @@ test("of much work that was cut off, the terminal shows a few entries, and count
     "limit    2 more, which --verbose lists",
   ]);
   expect(limits(true).filter((line) => line.includes("cut off"))).toHaveLength(untested.length);
+  expect(shown(linesOfGaps({ ...judgement, verdict: "violated" }))).toEqual([
+    "limit    the time limit cut off the shrinking of seed 1; finish it",
+    "limit    4 more, which --verbose lists",
+  ]);
 });
 
 test("the command for a longer search keeps all but the limits", () => {
