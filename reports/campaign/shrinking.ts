@@ -78,7 +78,7 @@ function cutWork(work: FailureWork, { summary, directory }: ListedRun, world: Wo
   if (summary.verdict !== "violated" || directory === undefined) return [];
   const command = world.commandFor?.(work, directory);
   const what = `the ${work} of ${summary.scenario} seed ${summary.seed}`;
-  const caution = work === "drill" ? " (real processes may not repeat the failure)" : "";
+  const caution = work === "drill" ? " (the failure stands even if that drill holds)" : "";
   if (command !== undefined) return [cutOff(what + caution, `to finish it, run: ${command}`)];
   return work === "shrinking" ? [cutOff(what, "repeat the search from its first seed with a larger --shrink-s")] : [];
 }

@@ -765,11 +765,11 @@ export function repairOf(fault: Fault): Fault | undefined {
 export const isRepair = (fault: Fault): boolean =>
   faultTable[fault.fault].isRepair === true || (fault.fault === "slowDisk" && fault.byMs === 0);
 
-/** Whether it can keep stored data from a program, which may then take that data for wrong. */
-export const failsRead = (fault: Fault): boolean => faultTable[fault.fault].traits.kind === "failedRead";
-
 /** As {@link isRepair}, for the name in a history. */
 export const isRepairName = (name: string): boolean => isFaultName(name) && faultTable[name].isRepair === true;
+
+/** Whether the fault makes a read fail. A correct program may then report that its data is wrong. */
+export const failsRead = (fault: Fault): boolean => faultTable[fault.fault].traits.kind === "failedRead";
 
 /** Whether the fault may end a process. Faults that make a member lose state do not count. */
 export function mayStopMember(fault: Fault): boolean {

@@ -167,8 +167,8 @@ export function restartsOf(context: CheckContext): Restart[] {
 }
 
 /**
- * Returns the time of the first clock fault that prevents the check of early ends. Each clock fault does, except a
- * drift if the options give slack for it.
+ * Returns the time of the first clock fault, because it prevents the check of early ends. A drift does not count if
+ * the options give slack for it.
  */
 export function clockFaultOf(context: CheckContext): number {
   for (const { event } of context.history.clusterEvents) {

@@ -227,7 +227,7 @@ const doubtTexts: { readonly [Cause in Doubt["cause"]]: (when: string) => string
   delay: (when) =>
     `the drill could not see whether half of the voters were away at the same time (${when}); let the command wait until a member serves and one second more, or run the drill on a machine with less load`,
   address: (when) =>
-    `half of the voters or more were silent at their endpoints (${when}), but a member with a new client URL may have run at that address; let the command wait until that member serves at its endpoint before it stops another`,
+    `half of the voters or more were silent at their endpoints (${when}), but a member with a new client URL may have run elsewhere meanwhile; let the command wait until that member serves at its endpoint before it stops another`,
 };
 
 /** One sentence for each cause. */

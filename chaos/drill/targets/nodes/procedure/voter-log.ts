@@ -91,7 +91,7 @@ export class VoterLog {
   }
 }
 
-/** Decides which nodes of the file the voters of a list are, or may be. */
+/** Matches the voters of a list with the nodes of the file. An uncertain match goes to `possibleNodes`. */
 export function sampleOf({ atMs, members }: MemberList, log: AddressLog | undefined): Voters {
   const voters = votersOf(members);
   const addresses = log?.at(atMs) ?? [];
