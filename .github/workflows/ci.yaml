@@ -15,9 +15,6 @@ jobs:
     steps:
       - uses: actions/checkout@v5
       - run: git config --global --add safe.directory "$PWD"
-      # .ci/run needs the oldest Node in PATH, beside the newest one of the image.
-      - uses: actions/setup-node@v5
-        with: { node-version: "20.19" }
       - run: bash .ci/run
 
   # Native guests on a real arm64 processor. The runner must have Linux 6.12 or later.

@@ -57,16 +57,6 @@ jobs:
       - uses: actions/checkout@v5
       - run: git config --global --add safe.directory "$PWD"
       - run: bash .ci/install-packages
-      # Each stays in PATH, where .ci/find-node looks.
-      - if: matrix.part == 'releases'
-        uses: actions/setup-node@v5
-        with: { node-version: "20.19" }
-      - if: matrix.part == 'releases'
-        uses: actions/setup-node@v5
-        with: { node-version: "22" }
-      - if: matrix.part == 'releases'
-        uses: actions/setup-node@v5
-        with: { node-version: "24" }
       - run: npm ci
       - if: matrix.part == 'clients'
         run: apt-get install -q -y python3-requests python3-redis postgresql

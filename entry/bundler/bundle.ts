@@ -37,7 +37,7 @@ const forwardersFolder = join(bundlesFolder, "missing-if-faultline-was-not-built
 const commonOptions = {
   bundle: true,
   platform: "node",
-  target: "node20.19",
+  target: "node26",
   minifyWhitespace: true,
   minifySyntax: true,
   lineLimit: 120,

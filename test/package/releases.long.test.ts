@@ -1,13 +1,11 @@
 /*
- * On each tested release of Node, builds and packs a fresh clone, and follows the README and the guides for vitest with that
- * file. It needs an npm registry, and `.ci/find-node` must find each release.
+ * With the newest npm, builds and packs a fresh clone, and follows the README and the guides for vitest with that file.
+ * It needs an npm registry.
  */
 import assert from "node:assert";
-import { execFile } from "node:child_process";
 import { mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { promisify } from "node:util";
 import { afterAll, beforeAll, describe } from "vitest";
 import { shells } from "../kit/readme-commands.ts";
 import { committedFiles } from "../tidy/pages.ts";
@@ -15,20 +13,14 @@ import { root } from "../tidy/sources.ts";
 import { describeFirstSteps, type Setting, stepMsMax } from "./first-steps.ts";
 import { UserProject } from "./user-project.ts";
 
-describe.each([
-  { release: "20.19", npm: "its own" },
-  { release: "22", npm: "its own" },
-  { release: "24", npm: "its own" },
-  { release: "26", npm: "the newest" },
-])("Node $release with $npm npm", ({ release, npm }) => {
+describe("with the newest npm", () => {
   let folder: string;
   let setting: Setting;
 
   beforeAll(async () => {
     folder = mkdtempSync(join(tmpdir(), "faultline-release-"));
-    const found = await promisify(execFile)("bash", [join(root, ".ci/find-node"), release, folder]);
-    const programs = [join(folder, "npm/node_modules/.bin"), found.stdout.trim()];
-    if (npm === "the newest") await new UserProject(folder, programs).run("npm install --prefix npm npm@latest");
+    const programs = [join(folder, "npm/node_modules/.bin")];
+    await new UserProject(folder, programs).run("npm install --prefix npm npm@latest");
     const clone = new UserProject(join(folder, "clone"), programs);
     for (const path of committedFiles) clone.copy(join(root, path), path);
     await clone.run(shells[0]?.commands[0]?.text ?? assert.fail());

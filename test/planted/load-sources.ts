@@ -56,7 +56,7 @@ function compile(path: string, text: string): Compiled {
     sourcefile: filename,
     loader: "ts",
     format: "cjs",
-    target: "node20",
+    target: "node26",
     banner: '"use strict";',
     supported: { "dynamic-import": false },
     define: {

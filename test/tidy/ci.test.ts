@@ -1,11 +1,9 @@
 /*
- * The last line of `.ci/run` counts the tests of all its parts, and it finds the releases of Node that it needs.
+ * The last line of `.ci/run` counts the tests of all its parts.
  */
 import { spawnSync } from "node:child_process";
-import { chmodSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { temporaryFolder } from "../kit/temporary-folder.ts";
 import { root } from "./sources.ts";
 
 const passing = "echo '7 passed, 0 failed, 1 skipped'";
@@ -37,18 +35,4 @@ test("the end of CI's output names each failure and its part", () => {
     "failed: exit code 2",
     "12 passed, 2 failed, 1 skipped",
   ]);
-});
-
-test("CI takes a release of Node from anywhere in PATH, and names one that is missing", () => {
-  const versions = ["20.20.2", "20.19.6", "26.1.0"];
-  const files = versions.flatMap((it) =>
-    ["node", "npm"].map((name) => [`${it}/${name}`, `#!/bin/sh\necho v${it}\n`] as const),
-  );
-  const folder = temporaryFolder(Object.fromEntries(files));
-  for (const [path] of files) chmodSync(join(folder, path), 0o755);
-  const script = `PATH=${versions.map((it) => join(folder, it)).join(":")} FAULTLINE_NODES= "$BASH" .ci/find-node "$0" unused`;
-  const find = (release: string) => spawnSync("bash", ["-c", script, release], { cwd: root, encoding: "utf8" });
-  expect(find("20.19").stdout).toBe(`${join(folder, "20.19.6")}\n`);
-  expect(find("26").stdout).toBe(`${join(folder, "26.1.0")}\n`);
-  expect(find("2")).toMatchObject({ status: 2, stdout: "", stderr: expect.stringContaining("Node 2 is missing") });
 });

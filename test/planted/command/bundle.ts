@@ -8,7 +8,7 @@ import { build, type Plugin } from "esbuild";
 import { applyCodeChange } from "./code-change.ts";
 import { checkout, type PlantedBug } from "./planted-bugs.ts";
 
-export const commonOptions = { bundle: true, platform: "node", target: "node20", logLevel: "error" } as const;
+export const commonOptions = { bundle: true, platform: "node", target: "node26", logLevel: "error" } as const;
 
 /** @param entry path from the checkout */
 export async function bundle(
