@@ -112,6 +112,7 @@ export function linesOfProgramEnding(campaign: JudgedCampaign, { notes = [], pag
       ...linesOfEvidence(campaign),
       ...linesOfGaps(judgement, { wantsEachFault: true }),
       ...details(listed, failing.length === 1 && page === undefined),
+      ...linesOfDoubts(judgement),
       ...notes,
       ...linesOfProblems(judgement),
     ],

@@ -38,7 +38,7 @@ export const exitCodeOfJudgement = ({ verdict, unknownBy }: Judgement): number =
 
 /** One line for each reason other than a failed run for which a command has not passed. */
 export const linesOfProblems = ({ problems }: Judgement): string[] =>
-  problems.flatMap(({ text }) => row("problem", text));
+  problems.flatMap(({ name, text }) => (name === "doubt" ? [] : row("problem", text)));
 
 /** A sentence for violated drills of other servers with etcd's API, which a reader may take for Faultline's own member. */
 export function findingOf({

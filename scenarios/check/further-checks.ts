@@ -42,7 +42,7 @@ export const furtherChecks: { readonly [name: string]: FurtherCheck } = {
     meaning: "The run could have broken at least one check, and no required check, test or file was left out.",
     addedBy: ["simulator", "server simulator", "drill", "program", "check"],
   },
-  doubts: { meaning: "A folder with strict=true has no doubt.", addedBy: ["server simulator", "drill"] },
+  doubts: { meaning: "Faultline can explain all that it has observed.", addedBy: ["server simulator", "drill"] },
   budgets: {
     meaning: "No node exceeds a budget of events, output, files, memory or threads.",
     addedBy: ["server simulator", "drill"],

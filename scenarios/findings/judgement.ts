@@ -2,8 +2,8 @@
  * The verdict of a command: of one run, of many, of a search, of the merge of shards, or of the seeds of a program.
  * Exit codes, pages, JUnit files and the summaries for CI all show this one value.
  *
- * "holds" means that the requested runs took place and were decided, and that no new violation was found. The account
- * says what those runs have tried.
+ * "holds" means that the requested runs took place and were decided, and that neither a new violation nor a doubt was
+ * found. The account says what those runs have tried.
  */
 
 import { counted } from "../../core/text.ts";
@@ -19,7 +19,7 @@ import type { RunResult } from "../run.ts";
 import { type Account, accountOf, type Extent } from "./account.ts";
 import { tallyOfRun } from "./run-tally.ts";
 import type { Tally } from "./tally.ts";
-import { doubtsIn, isCutOff, sumUntested, type Untested } from "./untested.ts";
+import { doubtsIn, doubtText, isCutOff, sumUntested, type Untested } from "./untested.ts";
 
 export type JudgedRun = Pick<
   RunResult,
@@ -78,7 +78,7 @@ export interface Work<Run extends JudgedRun = JudgedRun> extends Extent {
 
 /** A reason other than a failed run for which the command has not passed. */
 export interface Problem {
-  readonly name: "unseen" | "complete" | "all shards" | "faults" | "undecided" | "untested";
+  readonly name: "unseen" | "complete" | "all shards" | "faults" | "undecided" | "untested" | "doubt";
   readonly verdict: "violated" | "unknown";
   readonly text: string;
   /** That of its entry in the list of what was not tested, if it has one. */
@@ -131,7 +131,7 @@ export function judge<Run extends JudgedRun>(work: Work<Run>): Judgement<Run> {
   }
   const failed = others.filter((run) => !excuses.has(run));
   const gaps = gapsOf(work, total);
-  const problems = [...unseenOf(work), ...gaps.map(({ problem }) => problem), ...undecided];
+  const problems = [...unseenOf(work), ...gaps.map(({ problem }) => problem), ...undecided, ...doubtProblemsOf(work)];
   const verdict = worstVerdict(["holds", ...failed.map(verdictForCommand), ...problems.map((it) => it.verdict)]);
   const searchedRuns = total - runs.filter(({ known }) => known !== undefined).length;
   const accounted = accountOf({
@@ -211,6 +211,17 @@ function undecidedProblemOf({ scenario, seed }: JudgedRun, check: CheckResult): 
 const unseenOf = ({ runs, missedPoints = [] }: Work): Problem[] =>
   [...missingViolations(runs), ...missedPoints].map((text) => ({ name: "unseen", verdict: "violated", text }));
 
+/** The doubts of the command itself, such as those of its baseline run. A run with a doubt is unknown by its own check. */
+function doubtProblemsOf({ runs, unlisted = [], ...work }: Work): Problem[] {
+  const told = new Set(
+    runs.flatMap((run) => (passes(run) || run.wasRepeated ? [] : doubtsIn(run).map((it) => it.name))),
+  );
+  // In the shards of earlier releases, a run with a doubt can hold.
+  return sumUntested([work, ...runs.filter(passes), ...unlisted].flatMap(doubtsIn))
+    .filter(({ name }) => !told.has(name))
+    .map((doubt) => ({ name: "doubt", verdict: "unknown", text: doubtText(doubt) }));
+}
+
 /** What the command was asked to do and did not, as a problem and as an entry of the list. */
 function gapsOf(work: Work, total: number) {
   const { planned = 0, wasInterrupted, missingShards, faultsMade, noFaultRemedy, untested = [] } = work;
@@ -219,7 +230,7 @@ function gapsOf(work: Work, total: number) {
     entry: { ...entry, isRequired: true } satisfies Untested,
   });
   const gaps = untested
-    .filter(({ isRequired }) => isRequired)
+    .filter(({ isRequired, kind }) => isRequired && kind !== "doubt")
     .map((entry) =>
       isCutOff(entry)
         ? gapOf("complete", entry)
@@ -260,21 +271,30 @@ function shardsText({ numbers, count }: NonNullable<Work["missingShards"]>): str
 function untestedOf({ runs, unlisted = [], untested = [] }: Work, verdict: VerdictWord): Untested[] {
   const tested = new Set(unlisted.flatMap((counted) => counted.testedChecks ?? []));
   for (const { checks } of runs) for (const name of testedNamesOf(checks)) tested.add(name);
-  const ofRuns = [...runs, ...unlisted]
-    .flatMap((run) => run.untested ?? [])
+  // A busy machine can cause a doubt, so that of the repeated run counts.
+  const ofRun = ({ untested = [], wasRepeated }: JudgedRun) =>
+    untested.filter((it) => !wasRepeated || it.kind !== "doubt");
+  const ofRuns = [...runs.flatMap(ofRun), ...unlisted.flatMap((counted) => counted.untested ?? [])]
     .filter(({ kind, name }) => kind !== "check" || !tested.has(name))
     .map(({ isRequired, ...entry }) => (isRequired && verdict !== "holds" ? { ...entry, isRequired } : entry));
   // Of equal doubts, the last one stays.
-  const kept = runs.flatMap((run) => (run.repeat ? doubtsIn(run).map((it) => ({ ...it, replay: run.repeat })) : []));
-  const all = sumUntested([...untested.filter(({ isRequired }) => !isRequired), ...ofRuns, ...kept.reverse()]);
+  const kept = runs.flatMap((run) =>
+    run.repeat && !run.wasRepeated ? doubtsIn(run).map((it) => ({ ...it, replay: run.repeat })) : [],
+  );
+  const all = sumUntested([
+    ...untested.filter((it) => !it.isRequired || it.kind === "doubt"),
+    ...ofRuns,
+    ...kept.reverse(),
+  ]);
   return all.sort((a, b) => (b.count ?? 1) - (a.count ?? 1));
 }
 
 function unknownByOf(
   { runs, isSearch, wasInterrupted, untested = [] }: Work,
-  { failed, problems }: Pick<Judgement, "failed" | "problems">,
+  { failed, problems, ...judgement }: Pick<Judgement, "failed" | "problems" | "untested">,
 ): NonNullable<Judgement["unknownBy"]> {
   if (wasInterrupted) return "signal";
+  if (doubtsIn(judgement).length > 0) return "runs";
   if (failed.length === 0 && problems.some(({ name }) => name === "all shards")) return "shards";
   if (failed.length === 0 && untested.some((it) => isCutOff(it) && it.isRequired)) return "machine";
   const isRealSearch = isSearch === true && runs.some(({ world }) => world === "real");

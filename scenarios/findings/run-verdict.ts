@@ -1,6 +1,9 @@
 /*
  * The verdict of one run, in every world. A run holds only with evidence: a check has judged something, each required
  * check could have failed, and one of its faults was made.
+ *
+ * What Faultline has observed and cannot explain never holds. With proof it is a violation, and otherwise a doubt, which
+ * makes the verdict unknown. No setting turns that off: only a declaration of the user explains an observation.
  */
 
 import { withExpectedLast } from "../check/expected-violation.ts";
@@ -17,7 +20,7 @@ import { isRepair } from "../plan/faults.ts";
 import type { Plan } from "../plan/plan.ts";
 import { allSkippedText, faultTallyOf } from "./fault-tally.ts";
 import { idleWrittenFaults } from "./idle-written-faults.ts";
-import { doubtsIn, keyOfUntested, type Untested, untestedChecks, untestedIn } from "./untested.ts";
+import { doubtsIn, doubtText, keyOfUntested, type Untested, untestedChecks, untestedIn } from "./untested.ts";
 
 export interface CheckedRun {
   readonly checks: readonly CheckResult[];
@@ -40,7 +43,7 @@ const evidenceCheck = "evidence";
 export const faultsCheck = "faults";
 const doubtsCheck = "doubts";
 
-/** Whether only the setting `strict` keeps the run from holding. */
+/** Whether only doubts keep the run from holding. */
 export const hasOnlyDoubts = ({ checks }: Pick<CheckedRun, "checks">): boolean =>
   checks.flatMap(({ name, verdict }) => (verdict === "holds" ? [] : name)).join() === doubtsCheck;
 
@@ -89,8 +92,8 @@ function asRequired(check: CheckResult): CheckResult {
 /** The reasons why a run cannot hold although none of its checks objects. */
 function gapsOf({ checks, history, plan, untested = [] }: CheckedRun): CheckResult[] {
   const gaps: CheckResult[] = [];
-  if (doubtsIn({ untested }).some(({ isRequired }) => isRequired))
-    gaps.push(unknownResult(doubtsCheck, 0, "strict=true allows no doubt"));
+  const doubts = doubtsIn({ untested });
+  if (doubts.length > 0) gaps.push(unknownResult(doubtsCheck, 0, doubts.map(doubtText).join("; ")));
   const required = untested.filter(({ isRequired, kind }) => isRequired && kind !== "doubt");
   if (required.length > 0) {
     const texts = required.map(({ kind, name, reason }) => `the ${kind} ${name} was not tested: ${reason}`);

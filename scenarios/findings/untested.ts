@@ -41,17 +41,18 @@ export interface Untested {
   readonly failingService?: string;
 }
 
-/** A failure that may or may not be a bug. The setting `strict` has no other effect than this one. */
-export function doubtOf(
-  { isStrict }: { readonly isStrict?: true | undefined },
-  name: string,
-  reason: string,
-): Untested {
-  return { kind: "doubt", name, reason, isLasting: true, ...(isStrict && { isRequired: true }) };
-}
+/**
+ * Something wrong that Faultline has observed, and can neither prove nor explain. No run or command with a doubt holds.
+ *
+ * @param name what was observed. Equal names are one doubt, so it has no time or count
+ * @param reason why it is open, and after a semicolon the one line with which the user settles it
+ */
+export const doubtOf = (name: string, reason: string): Untested => ({ kind: "doubt", name, reason, isLasting: true });
 
 export const doubtsIn = ({ untested = [] }: { readonly untested?: readonly Untested[] }): Untested[] =>
   untested.filter(({ kind }) => kind === "doubt");
+
+export const doubtText = ({ name, reason }: Untested): string => `${name}: ${reason}`;
 
 /** The name of the entries for work that `--search-s` has cut off. */
 export const timeLimitName = "time limit";

@@ -144,7 +144,7 @@ export class SimulationRunner<Result> {
     if (failure !== undefined) throw await this.#errorOf(failure);
     signal?.throwIfAborted();
     if (verdict !== "holds") {
-      const [first] = untested.filter(({ isRequired }) => isRequired);
+      const first = untested.find(({ isRequired, kind }) => isRequired || kind === "doubt");
       const reason = `the verdict is unknown: ${judgement.problems[0]?.text ?? first?.reason}`;
       if (this.#isAccepted(judgement)) say(`warning: ${reason}`);
       else throw new MisuseError([reason, ...(await this.#options.environment.linesOfUntested(untested))].join("\n"));

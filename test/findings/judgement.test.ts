@@ -11,7 +11,8 @@ import { junitOfCampaign } from "../../reports/page/junit.ts";
 import { overviewOf } from "../../reports/page/overview.ts";
 import { checkFlags } from "../../scenarios/check/flags.ts";
 import { type CheckResult, lackingResult, unorderedResult, type VerdictWord } from "../../scenarios/check/verdict.ts";
-import { skippedOf, untestedIn } from "../../scenarios/findings/untested.ts";
+import { verdictOfRun } from "../../scenarios/findings/run-verdict.ts";
+import { doubtOf, skippedOf, untestedIn } from "../../scenarios/findings/untested.ts";
 import type { RunSummary } from "../../scenarios/run.ts";
 
 function runOf(verdict: VerdictWord, name = "linearizable", judged = 1): RunSummary {
@@ -40,6 +41,9 @@ const askedWithoutOrder = { ...unorderedResult("leases", 1, "leases"), isRequire
 const knownWithoutAsked = { ...known, checks: [...known.checks, askedWithoutOrder] };
 const knownAndCalm = { ...known, checks: [...known.checks, ...calm.checks] };
 const skippedTest = { kind: "test", name: "TestLock", reason: "its file needs cgo", isRequired: true } as const;
+const doubt = doubtOf("a read has failed", "no fault explains it; allow it");
+const doubted = { ...holds, ...verdictOfRun({ checks: holds.checks, history: [], untested: [doubt] }) };
+const knownAndDoubted = { ...known, ...verdictOfRun({ checks: known.checks, history: [], untested: [doubt] }) };
 const search = { isSearch: true };
 const gap = { missingShards: { numbers: [2], count: 2 } };
 
@@ -80,6 +84,12 @@ test.each<[string, RunSummary[], Omit<CampaignRuns, "runs">, VerdictWord, number
   ["a search with known causes only", [known, known], search, "holds", 0],
   ["a search with known causes and a dropped flag", [knownWithoutFlag], search, "unknown", 3],
   ["a search with a known and a new cause in one run", [knownAndNew], search, "violated", 1],
+  ["a search with one doubt", [holds, holds, doubted], search, "unknown", 1],
+  ["a doubt beside a known cause", [holds, knownAndDoubted], search, "unknown", 1],
+  ["a doubt beside a violation", [doubted, violated], search, "violated", 1],
+  ["a doubt of the command itself", [holds], { untested: [doubt] }, "unknown", 1],
+  ["a doubt in the shard of an earlier release", [{ ...holds, untested: [doubt] }], search, "unknown", 1],
+  ["a doubt in a busy run that was repeated", [{ ...doubted, wasRepeated: true }, holds], search, "holds", 0],
 ])("%s: exit code, page and JUnit agree", (_what, runs, more, verdict, code) => {
   const campaign = campaignOf(runs, more);
   expect([campaign.judgement.verdict, exitCodeOfJudgement(campaign.judgement)]).toEqual([verdict, code]);

@@ -144,7 +144,7 @@ export class CommandCheck {
     this.#compared = compared;
     if (compared.excuse) this.interruptions[compared.excuse] = 1;
     this.noteEvidence();
-    for (const { name, reason } of compared.plausible ?? []) this.#doubts.push(doubtOf(this.#folder, name, reason));
+    for (const { name, reason } of compared.plausible ?? []) this.#doubts.push(doubtOf(name, reason));
     for (const damage of compared.damages) this.#add(damage);
   }
 
@@ -246,7 +246,7 @@ export class CommandCheck {
   }
 
   #results(destruction: Destruction | undefined, recording: Recording | undefined): CheckResult[] {
-    const onDoubt = (name: string, reason: string) => this.#doubts.push(doubtOf(this.#folder, name, reason));
+    const onDoubt = (name: string, reason: string) => this.#doubts.push(doubtOf(name, reason));
     const context = {
       ...(!destruction && { onDoubt }),
       folder: this.#folder,
@@ -348,8 +348,7 @@ export class CommandCheck {
       };
       const ruling = this.#rulingOn(failure);
       if (ruling.type === "interrupted") this.interruptions[ruling.by] = (this.interruptions[ruling.by] ?? 0) + 1;
-      if (ruling.type === "doubt")
-        this.#doubts.push(doubtOf(this.#folder, `${name}: ${complaint?.identity ?? how}`, ruling.reason));
+      if (ruling.type === "doubt") this.#doubts.push(doubtOf(`${name}: ${complaint?.identity ?? how}`, ruling.reason));
       if (ruling.type !== "violation") {
         if (this.#folder.services.length > 0) this.#unfinished.add(name);
         if (isDriver(name)) this.#givenUp.push({ name, atMs });

@@ -50,7 +50,7 @@ export class RestartPolicy {
     if (this.#folder.isStrict) return true;
     const name = `${end.name} ends with ${statusText(end.status)}`;
     const reason = `Faultline has started it again, but Docker would leave it down; ${restartRemedyOf(end.name)}`;
-    this.untested.set(name, doubtOf(this.#folder, name, reason));
+    this.untested.set(name, doubtOf(name, reason));
     return false;
   }
 

@@ -7,7 +7,7 @@ import { type CheckResult, resultOf, type Violation } from "../../check/verdict.
 import { assertionsCheck } from "../../drive/assertions.ts";
 import { doubtOf, type Untested } from "../../findings/untested.ts";
 import type { Plan } from "../../plan/plan.ts";
-import { isDriver, type TestFolder } from "../folder.ts";
+import { isDriver } from "../folder.ts";
 import { historyCheck } from "../history/history-check.ts";
 import type { Course } from "../run/long-outages.ts";
 import { shortOutageMs } from "../run/outages.ts";
@@ -42,21 +42,18 @@ export function* compareWithControls(plan: Plan, course: Course, checks: Checks)
       // Rounds repeat the drivers, which can show a bug that needs neither a fault nor a delay.
       usual ??= failuresIn(yield withoutWaits(plan), course);
       if (usual.map(keyOf).includes(keyOf(failure))) continue;
-      explained.set(failure, doubtOf(course, failure.complaint ?? complaintOf(failure), reason));
+      explained.set(failure, doubtOf(failure.complaint ?? complaintOf(failure), reason));
     }
   }
   return withDoubts(checks, explained);
 }
 
 /** For a plan with `passesShared`. An earlier check may have recovered the data, or may have hidden its loss. */
-export function doubtCopies(checks: Checks, folder: TestFolder): Revised {
+export function doubtCopies(checks: Checks): Revised {
   const reason =
     "it passes only after the changes of an earlier check; set checks=shared if that is a recovery, or else checks=separate";
   const failures = checks.flatMap(({ violations }) => violations);
-  return withDoubts(
-    checks,
-    new Map(failures.map((it) => [it, doubtOf(folder, it.complaint ?? complaintOf(it), reason)])),
-  );
+  return withDoubts(checks, new Map(failures.map((it) => [it, doubtOf(it.complaint ?? complaintOf(it), reason)])));
 }
 
 function withDoubts(checks: Checks, doubts: ReadonlyMap<Violation, Untested>): Revised {

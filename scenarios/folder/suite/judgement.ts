@@ -88,8 +88,7 @@ export function* judgeSuite(plan: Plan, course: Course, passes: readonly SuitePa
   for (const pass of skipping) {
     const last = trial.brokenIn(pass).find((it) => it === pass.requests.at(-1));
     const name = last && `${pass.name} passes after the recovery, although its last request got ${outcomeText(last)}`;
-    if (name)
-      doubts.push(doubtOf(course, name, "it may have skipped its tests; let it fail if a service does not work"));
+    if (name) doubts.push(doubtOf(name, "it may have skipped its tests; let it fail if a service does not work"));
   }
   const excused: ExcusedFailure[] = [];
   const ruling = (): SuiteRuling => ({
@@ -120,7 +119,7 @@ export function* judgeSuite(plan: Plan, course: Course, passes: readonly SuitePa
     }
     const reason =
       "TLS or HTTP/2 hides whether a service has answered with an error; let the tests use plain HTTP/1, or name the honest errors with --allow-error";
-    doubts.push(doubtOf(course, failure.complaint ?? pass.name, reason));
+    doubts.push(doubtOf(failure.complaint ?? pass.name, reason));
   }
   return ruling();
 }

@@ -172,7 +172,6 @@ describe("a driver fails", () => {
   test.each(Object.entries(open))("and holds under strict only by its declaration if %s", (_, [situation, words]) => {
     expect(verdictsOf(situation)).toEqual(["unknown with a doubt", "violated"]);
     expect(verdictOf(situation, words)).toBe("unknown with a doubt");
-    expect(verdictOf(situation, words, { strict: false })).toBe("holds with a doubt");
     expect([verdictOf(situation, "gave up"), ...verdictsOf(situation, { code: 75 })]).toEqual(["holds", "holds"]);
   });
 

@@ -16,7 +16,6 @@ import type { RunResult, StoryStep } from "../../../../scenarios/run.ts";
 import { isFaultless } from "../../world/limits.ts";
 import { resultOfWorld } from "../../world/result.ts";
 import type { GuestWorld } from "../../world/world.ts";
-import { keptFolder } from "./subject.ts";
 
 type Result = Omit<RunResult, "wallMs">;
 type RunPlan = <Seen>(plan: Plan, look: (world: GuestWorld) => Seen) => Seen | Promise<Seen>;
@@ -61,8 +60,7 @@ export async function withControls(
   run: RunPlan,
 ): Promise<{ readonly result: Result; readonly ownControls?: number }> {
   const { plan, checks } = result;
-  if (plan.commands?.passesShared && plan.folder)
-    return { result: revised(result, doubtCopies(checks, keptFolder(plan.folder))) };
+  if (plan.commands?.passesShared && plan.folder) return { result: revised(result, doubtCopies(checks)) };
   if (course === undefined) return { result };
   if (isFaultless(plan)) {
     remember(plan, { passes, checks });
