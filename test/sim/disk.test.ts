@@ -25,18 +25,29 @@ logDiskSuite({
   },
 });
 
-test("a power loss loses all, some or none of the unsynced operations, and the last may be torn or zeros", () => {
-  const ends = new Set<string>();
-  for (let seed = 1; seed <= 60; seed++) {
+test("after a power loss, each segment may end anywhere: a new one can survive without the end of the one before", () => {
+  const endOf = (bytes: Uint8Array | undefined): string => {
+    if (bytes === undefined) return "missing";
+    return bytes.length < 10 ? "short" : bytes.includes(0) ? "zeros" : "whole";
+  };
+  const outcomes = new Set<string>();
+  for (let seed = 1; seed <= 300; seed++) {
     const disk = new SimDisk();
-    disk.carryOut({ type: "create", segment: "a", expectedBytes: 100 });
-    disk.synced(1);
-    for (let part = 0; part < 3; part++) {
-      disk.carryOut({ type: "append", segment: "a", offset: part * 10, bytes: new Uint8Array(10).fill(7) });
+    for (const segment of ["a", "b"]) {
+      disk.carryOut({ type: "create", segment, expectedBytes: 100 });
+      if (segment === "a") disk.synced(1);
+      disk.carryOut({ type: "append", segment, offset: 0, bytes: new Uint8Array(10).fill(7) });
     }
-    ends.add(disk.losePower(new SimRandom(seed)).end);
+    const lost = disk.losePower(new SimRandom(seed));
+    const [a, b] = disk.read();
+    const outcome = `${endOf(a?.bytes)} ${endOf(b?.bytes)}`;
+    expect(lost === 0).toBe(outcome === "whole whole");
+    outcomes.add(outcome);
   }
-  expect([...ends].sort((a, b) => (a < b ? -1 : 1))).toEqual(["missing", "nothing lost", "torn", "zeros"]);
+  const all = ["short", "zeros", "whole"].flatMap((a) =>
+    ["missing", "short", "zeros", "whole"].map((b) => `${a} ${b}`),
+  );
+  expect(outcomes).toEqual(new Set(all));
 });
 
 test("an append that does not start at the end of its segment is refused", () => {

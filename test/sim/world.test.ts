@@ -101,7 +101,7 @@ describe("the simulated world", () => {
     const world = ran(shortPlan(5, 20_000, faults));
     const details = lifeEnds(world).join("\n");
     expect(details).toMatch(/after \d+ of \d+ outputs of a step/);
-    expect(details).toMatch(/power lost: [1-9]\d* log operations \((missing|torn|zeros)\)/);
+    expect(details).toMatch(/power lost: [1-9]\d* log operations/);
     expect(world.hosts.every((host) => host.isUp)).toBe(true);
   });
 

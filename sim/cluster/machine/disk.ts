@@ -1,10 +1,11 @@
 /*
  * A model of a member's log disk: named segments of bytes, of which only the synced operations are durable. Killing the
- * process loses nothing, because the page cache survives. A power loss keeps the synced operations and a random number
- * of those after them, and the last one may be torn or read back as zeros. host-disk.ts decides when syncs finish.
+ * process loses nothing, because the page cache survives. A power loss keeps the synced operations and a part of
+ * those after them (torn-writes.ts). host-disk.ts decides when syncs finish.
  */
 import { InvariantViolation, type LogOperation, type Random, unreachable } from "../../../core/index.ts";
 import { joined } from "../../../core/wire/http2/buffers.ts";
+import { survivingOperations } from "./torn-writes.ts";
 
 /** A segment as recovery reads it. */
 export interface SegmentContent {
@@ -15,12 +16,6 @@ export interface SegmentContent {
 interface Segment {
   chunks: Uint8Array[];
   sizeBytes: number;
-}
-
-/** Effect of a power loss, for the history. */
-export interface PowerLoss {
-  readonly lostOperations: number;
-  readonly end: "nothing lost" | "missing" | "torn" | "zeros";
 }
 
 export class SimDisk {
@@ -82,26 +77,16 @@ export class SimDisk {
     else this.#unsynced.splice(0, operations);
   }
 
-  /** Keeps the synced operations and a random number of the others. */
-  losePower(random: Random): PowerLoss {
-    const unsynced = this.#unsynced;
-    const total = unsynced.length;
-    const kept = random.below(total + 1);
-    const shape = random.below(3);
-    const fraction = random.nextUint32();
-    for (let position = 0; position < kept; position++) applyTo(this.#durable, unsynced[position] as LogOperation);
-    let end: PowerLoss["end"] = total === kept ? "nothing lost" : "missing";
-    const torn = unsynced[kept];
-    if (torn?.type === "append" && shape > 0 && torn.bytes.length > 0) {
-      const intact = fraction % torn.bytes.length;
-      const part = shape === 1 ? torn.bytes.slice(0, intact) : new Uint8Array(torn.bytes.length);
-      if (shape === 2) part.set(torn.bytes.subarray(0, intact));
-      applyTo(this.#durable, { ...torn, bytes: part });
-      end = shape === 1 ? "torn" : "zeros";
+  /** @returns the number of unsynced operations that were lost or torn */
+  losePower(random: Random): number {
+    const lost = new Set(this.#unsynced);
+    for (const operation of survivingOperations(this.#unsynced, random)) {
+      applyTo(this.#durable, operation);
+      lost.delete(operation);
     }
     this.#unsynced = [];
     this.#recount();
-    return { lostOperations: total - kept, end };
+    return lost.size;
   }
 
   /** Opens the disk for a new process. It syncs first, so that nothing the process reads can be lost later. */

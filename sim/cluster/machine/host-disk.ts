@@ -117,10 +117,10 @@ export class HostDisk {
     if (!losesBackend) this.#backend.crash();
     if (!losesLog && !losesBackend) return "";
     const random = how.random();
-    const log = losesLog ? this.#disk.losePower(random) : { lostOperations: 0, end: "nothing lost" };
+    const operations = losesLog ? this.#disk.losePower(random) : 0;
     const commits = losesBackend ? this.#backend.losePower(random) : 0;
     const why = how.powerLoss ? "power lost" : "lost";
-    return `, ${why}: ${log.lostOperations} log operations (${log.end}), ${commits} backend commits`;
+    return `, ${why}: ${operations} log operations, ${commits} backend commits`;
   }
 
   slow(byMs: number): void {

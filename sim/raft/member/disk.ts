@@ -18,12 +18,12 @@ import {
 } from "../../../core/raft-only.ts";
 import { withProbability } from "../../../scenarios/random-values.ts";
 import { SimDisk } from "../../cluster/machine/disk.ts";
+import { survivingOperations } from "../../cluster/machine/torn-writes.ts";
 import { SimRandom } from "../../random.ts";
 import { fail, type Named } from "../failure.ts";
 import type { BackendImage } from "./backend.ts";
 import { type LogChange, LogModel } from "./log-model.ts";
 import type { MachineState } from "./machine.ts";
-import { survivingOperations } from "./torn-writes.ts";
 
 export interface DiskWrite {
   readonly writeId: WriteId;
