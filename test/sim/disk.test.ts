@@ -31,7 +31,7 @@ test("after a power loss, each segment may end anywhere: a new one can survive w
     return bytes.length < 10 ? "short" : bytes.includes(0) ? "zeros" : "whole";
   };
   const outcomes = new Set<string>();
-  for (let seed = 1; seed <= 300; seed++) {
+  for (let seed = 1; seed <= 2_000; seed++) {
     const disk = new SimDisk();
     for (const segment of ["a", "b"]) {
       disk.carryOut({ type: "create", segment, expectedBytes: 100 });
