@@ -27,6 +27,7 @@ export interface MemberConfig {
   readonly txnOperationsMax: number;
   readonly requestTimeoutMs: number;
   readonly readRetryMs: number;
+  readonly answerBytesMax: number;
   readonly answerBytesPerStepMax: number;
   readonly readEntriesPerStepMax: number;
   readonly keysPerStepMax: number;
@@ -221,6 +222,12 @@ export const memberConfigFields = {
     "Time after which a request without a result is answered as timed out. The default is 5 s and two election timeouts.",
   ),
   readRetryMs: count("ms", 500, [1, 60_000], "Time after which an unanswered read index request is sent again."),
+  answerBytesMax: count(
+    "bytes",
+    1024 * mib,
+    [1, 1024 * 1024 * mib],
+    "Memory of all answers that are being built or sent; each key-value counts 400 bytes more than its data. At the limit a large answer is refused. A write takes effect all the same.",
+  ),
   answerBytesPerStepMax: count(
     "bytes",
     4 * mib,

@@ -83,6 +83,15 @@ const refusalTable = {
   tooManyLearners: yes("FAILED_PRECONDITION", "etcdserver: too many learner members in cluster"),
   notEnoughStarted: yes("UNKNOWN", "etcdserver: re-configuration failed due to not enough started members"),
   requestTooLarge: yes("INVALID_ARGUMENT", "etcdserver: request is too large"),
+  // The next two are not etcd's, which has no limit for answers.
+  answerTooLarge: yes(
+    "RESOURCE_EXHAUSTED",
+    "etcdserver: the response does not fit into the member's memory; ask for fewer keys, or for fewer large responses at once",
+  ),
+  answerOfWriteTooLarge: open(
+    "RESOURCE_EXHAUSTED",
+    "etcdserver: the write took effect, but its response does not fit into the member's memory",
+  ),
   tooManyRequests: yes("UNKNOWN", "etcdserver: too many requests"),
   noLeader: yes("UNAVAILABLE", "etcdserver: no leader"),
   notLeader: yes("FAILED_PRECONDITION", "etcdserver: not leader"),

@@ -38,6 +38,7 @@ export type { Input } from "./input.ts";
 export { LargeMap } from "./large-map.ts";
 export { decodeLease } from "./lease/lease-record.ts";
 export type { Member } from "./member.ts";
+export { memoryOfAnswer } from "./mvcc/answer-memory.ts";
 export type { CompactionHash } from "./mvcc/hash.ts";
 export { type KeyCensus, keyCensus } from "./mvcc/key-census.ts";
 export { decodeKeyValue, StoredFields } from "./mvcc/key-value.ts";

@@ -8,6 +8,7 @@ export { refusalOfCall, refusalOfKeepAlive, refusalOfShownKeys, refusalOfWatch }
 export type { AuthChange } from "./auth/change.ts";
 export { anonymous, type Identity, memberItself } from "./auth/identity.ts";
 export { revokeRetryMs } from "./lease/lessor.ts";
+export { AnswerMemory, memoryOfOne, noCaller } from "./mvcc/answer-memory.ts";
 export { Applier } from "./server/applier.ts";
 export { Outbox } from "./server/outbox.ts";
 export { AuthRequestHandler } from "./server/requests/auth-request-handler.ts";

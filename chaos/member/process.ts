@@ -140,7 +140,7 @@ export class MemberProcess {
     this.#passwords = this.#createPasswords();
     this.#network = this.#createNetwork(core.checksum);
     this.#metrics = this.#createMetrics();
-    this.#callBridge = this.#createCallBridge(tokens);
+    this.#callBridge = this.#createCallBridge(tokens, core);
     this.#syncPolicy = new SyncPolicy(() => flags.walHome === undefined && directory.backend.pendingWrites > 0);
     this.#disk = this.#createDisk(core.durable);
     this.#eventLog = this.#createEventLog();
@@ -193,11 +193,12 @@ export class MemberProcess {
     });
   }
 
-  #createCallBridge(tokens: SignedTokens | undefined): CallBridge {
+  #createCallBridge(tokens: SignedTokens | undefined, { unsentAnswers }: StartedCore): CallBridge {
     const { flags } = this.#start;
     const member = this.#member;
     return new CallBridge({
       durations: this.#metrics.durations,
+      unsentAnswers,
       submit: (input) => this.#loop.step(input),
       ...(tokens === undefined ? {} : { signToken: (...login) => tokens.sign(...login) }),
       chooseMemberId: (peerUrls) => addedMemberId(peerUrls, Date.now()),

@@ -8,6 +8,7 @@ import { assert } from "../assert.ts";
 import type { KeyCounts } from "../counts.ts";
 import type { RefusalName } from "../errors.ts";
 import type { Revision } from "../ids.ts";
+import type { AnswerRoom } from "../mvcc/answer-memory.ts";
 import type { Hold } from "../mvcc/compaction.ts";
 import type { Store } from "../mvcc/store.ts";
 import type { Answer, HashKvRequest, RangeRequest, TxnAnswer, TxnRequest, TxnResponse } from "../request.ts";
@@ -22,8 +23,10 @@ export class LongRead {
   readonly #store: Store;
   readonly #hold: Hold;
   readonly #work: Sliced<Outcome<Answer>>;
+  readonly #room: AnswerRoom;
 
-  constructor(store: Store, heldRevision: number, work: Sliced<Outcome<Answer>>) {
+  constructor(store: Store, heldRevision: number, work: Sliced<Outcome<Answer>>, room: AnswerRoom) {
+    this.#room = room;
     this.revision = store.currentRevision;
     this.#store = store;
     this.#hold = store.hold(heldRevision);
@@ -47,7 +50,7 @@ export class LongRead {
       const piece = this.#work.next();
       if (piece.done === true) {
         this.end();
-        return { cost, outcome: piece.value };
+        return { cost, outcome: this.#room.isClosed ? { ok: false, refusal: "answerTooLarge" } : piece.value };
       }
       cost += piece.value;
     }
@@ -57,36 +60,43 @@ export class LongRead {
   /** Releases what the read holds. Call it when the read is given up. */
   end(): void {
     this.#store.release(this.#hold);
+    this.#room.release();
   }
 }
 
 export function beginRead(
   { store, counts }: KeySpace,
   request: LongRequest,
+  room: AnswerRoom,
 ): { readonly ok: true; readonly read: LongRead } | { readonly ok: false; readonly refusal: RefusalName } {
   if (request.type === "txn") {
     const oldest = [...request.success, ...request.failure].map((operation) => revisionRead(store, operation));
     return {
       ok: true,
-      read: new LongRead(store, Math.min(store.currentRevision, ...oldest), readTxn(store, request, counts)),
+      read: new LongRead(
+        store,
+        Math.min(store.currentRevision, ...oldest),
+        readTxn(store, request, counts, room),
+        room,
+      ),
     };
   }
   const refusal = store.refusalAt(request.revision);
   if (refusal !== undefined) return { ok: false, refusal };
   // A hash covers everything that the last compaction keeps.
   if (request.type === "hashKv")
-    return { ok: true, read: new LongRead(store, store.compactedTo, readHash(store, request)) };
+    return { ok: true, read: new LongRead(store, store.compactedTo, readHash(store, request), room) };
   counts.ranges += 1;
   const at = revisionRead(store, request);
-  return { ok: true, read: new LongRead(store, at, readRange(store, request, at)) };
+  return { ok: true, read: new LongRead(store, at, readRange(store, request, at, room), room) };
 }
 
 /** The revision at which an operation reads. */
 const revisionRead = (store: Store, operation: TxnRequest["success"][number]): number =>
   operation.type === "range" && operation.revision > 0 ? operation.revision : store.currentRevision;
 
-function* readRange(store: Store, request: RangeRequest, at: number): Sliced<Outcome<Answer>> {
-  return { ok: true, answer: yield* store.rangeAt(request, at) };
+function* readRange(store: Store, request: RangeRequest, at: number, room: AnswerRoom): Sliced<Outcome<Answer>> {
+  return { ok: true, answer: yield* store.rangeAt(request, at, room) };
 }
 
 function* readHash(store: Store, { revision }: HashKvRequest): Sliced<Outcome<Answer>> {
@@ -95,7 +105,7 @@ function* readHash(store: Store, { revision }: HashKvRequest): Sliced<Outcome<An
 }
 
 /** As in applyTxn, all compares are evaluated first, and then all revisions are checked before anything is read. */
-function* readTxn(store: Store, request: TxnRequest, counts: KeyCounts): Sliced<Outcome<TxnAnswer>> {
+function* readTxn(store: Store, request: TxnRequest, counts: KeyCounts, room: AnswerRoom): Sliced<Outcome<TxnAnswer>> {
   const revision = store.currentRevision;
   // Checked now: the answer must not depend on a compaction between two slices.
   const refusals = { success: refusalOf(store, request.success), failure: refusalOf(store, request.failure) };
@@ -107,7 +117,7 @@ function* readTxn(store: Store, request: TxnRequest, counts: KeyCounts): Sliced<
   for (const operation of request[branch]) {
     assert(operation.type === "range", "a transaction that is served like a read contains only ranges");
     const at = operation.revision > 0 ? operation.revision : revision;
-    responses.push({ revision, answer: yield* store.rangeAt(operation, at) });
+    responses.push({ revision, answer: yield* store.rangeAt(operation, at, room) });
   }
   counts.ranges += responses.length;
   if (responses.length > 1) counts.txns += 1;

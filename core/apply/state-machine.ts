@@ -29,6 +29,7 @@ import {
   termOf,
 } from "../ids.ts";
 import { Lessor } from "../lease/lessor.ts";
+import { type AnswerRoom, noCaller, unlimitedRoom } from "../mvcc/answer-memory.ts";
 import type { Change } from "../mvcc/change.ts";
 import { Store, type StoredHash } from "../mvcc/store.ts";
 import type { Backend } from "../ports.ts";
@@ -38,6 +39,7 @@ import type {
   LeaseGrantRequest,
   LeaseRevokeRequest,
   MemberRecord,
+  PutRequest,
   RangeAnswer,
   RangeRequest,
 } from "../request.ts";
@@ -72,7 +74,7 @@ export type Result<Body> =
 export interface Applied {
   /** Identifies the waiting client request; undefined for entries without a command. */
   readonly id: ProposalId | undefined;
-  /** undefined when no client waits: there was no command, or a member proposed it itself. */
+  /** undefined when no client waits: there was no command, a member proposed it itself, or its room is `noCaller`. */
   readonly result: Result<Answer> | undefined;
   /** All of one revision, in order; empty when no key changed. */
   readonly changes: readonly Change[];
@@ -83,6 +85,10 @@ export interface Applied {
   /** Name of the operation, also when it was refused; undefined for entries that clients do not see. */
   readonly operation: string | undefined;
 }
+
+/** Returns the room for the answer of a write that reads keys. */
+export type RoomOf = (id: ProposalId) => AnswerRoom;
+const alwaysUnlimited: RoomOf = () => unlimitedRoom;
 
 export interface StateMachineOptions {
   readonly backend: Backend;
@@ -172,7 +178,7 @@ export class StateMachine {
    * @returns the result, or the work for an entry that can cover many keys. That entry counts as applied when the work
    *   is complete. If a step ends before that, call `store.suspend`.
    */
-  begin(entry: Entry, nowMs: number): Applied | Sliced<Applied> {
+  begin(entry: Entry, nowMs: number, roomOf = alwaysUnlimited): Applied | Sliced<Applied> {
     assert(!this.#isApplying, "an entry begins after the previous one is complete", entry.index);
     assert(
       entry.index === this.#index + 1,
@@ -188,7 +194,7 @@ export class StateMachine {
     const { id, identity = anonymous, request } = decodeCommand(entry.data);
     if (request.type === "deleteRange" || request.type === "txn" || request.type === "leaseRevoke") {
       this.#isApplying = true;
-      return this.#applyInSlices(entry, id, identity, request);
+      return this.#applyInSlices(entry, id, identity, request, roomOf(id));
     }
     this.#noteApplied(entry);
     // Each start publishes the member before it serves, so the commands above need not count.
@@ -220,8 +226,13 @@ export class StateMachine {
         const result = outcome.ok ? { ok: true as const, revision: revisionOf(0), answer: outcome.answer } : outcome;
         return withoutChanges({ id, result, reconfigured: outcome.ok });
       }
+      case "put": {
+        assert(entry.kind === "command", "an entry that changes no members is a command");
+        const room = request.prevKv ? roomOf(id) : unlimitedRoom;
+        const outcome = this.#refused(identity, request) ?? applyPut(this.#space, request, room);
+        return this.#complete(id, request, outcome, room);
+      }
       case "auth":
-      case "put":
       case "compact":
       case "leaseGrant":
       case "alarm":
@@ -233,15 +244,21 @@ export class StateMachine {
     }
   }
 
-  *#applyInSlices(entry: Entry, id: ProposalId, identity: Identity, request: LongWrite): Sliced<Applied> {
+  *#applyInSlices(
+    entry: Entry,
+    id: ProposalId,
+    identity: Identity,
+    request: LongWrite,
+    room: AnswerRoom,
+  ): Sliced<Applied> {
     assert(entry.kind === "command", "an entry that changes no members is a command");
     let outcome = this.#refused(identity, request);
-    if (request.type === "txn") outcome ??= yield* applyTxn(this.#space, request);
+    if (request.type === "txn") outcome ??= yield* applyTxn(this.#space, request, room);
     else if (request.type === "leaseRevoke") outcome ??= yield* this.#revoke(request);
-    else outcome ??= { ok: true, answer: yield* applyDeleteRange(this.#space, request) };
+    else outcome ??= { ok: true, answer: yield* applyDeleteRange(this.#space, request, room) };
     this.#isApplying = false;
     this.#noteApplied(entry);
-    return this.#complete(id, request, outcome);
+    return this.#complete(id, request, outcome, room);
   }
 
   #noteApplied(entry: Entry): void {
@@ -261,12 +278,19 @@ export class StateMachine {
     return refusal === undefined ? undefined : refused(refusal);
   }
 
-  #complete(id: ProposalId, request: StateRequest, outcome: Outcome<Answer> | undefined): Applied {
+  #complete(
+    id: ProposalId,
+    request: StateRequest,
+    outcome: Outcome<Answer> | undefined,
+    room = unlimitedRoom,
+  ): Applied {
     const changes = this.store.finish();
     assert(outcome?.ok !== false || changes.length === 0, "a refused request changes nothing");
-    const result = outcome?.ok
-      ? { ok: true as const, revision: this.store.currentRevision, answer: outcome.answer }
-      : outcome;
+    room.release();
+    let result: Applied["result"];
+    if (!outcome?.ok) result = outcome;
+    else if (!room.isClosed) result = { ok: true, revision: this.store.currentRevision, answer: outcome.answer };
+    else if (room !== noCaller) result = refused(changes.length > 0 ? "answerOfWriteTooLarge" : "answerTooLarge");
     const operation = request.type === "auth" ? request.change.type : request.type;
     return { id, result, changes, published: undefined, reconfigured: false, operation };
   }
@@ -284,9 +308,9 @@ export class StateMachine {
   }
 
   /** Begins a read that may be too long for one step. Like {@link range}, it reads this member's applied state. */
-  beginRead(request: LongRequest): ReturnType<typeof beginRead> {
+  beginRead(request: LongRequest, room = unlimitedRoom): ReturnType<typeof beginRead> {
     assert(request.type !== "txn" || isReadOnly(request), "a transaction that may write is replicated");
-    return beginRead(this.#space, request);
+    return beginRead(this.#space, request, room);
   }
 
   /** Hash of the history of keys up to that revision; 0: the current one. Reads every stored revision. */
@@ -301,10 +325,8 @@ export class StateMachine {
     return this.store.runningHash();
   }
 
-  #carryOut(request: Exclude<StateRequest, LongWrite>, nowMs: number): Outcome<Answer> | undefined {
+  #carryOut(request: Exclude<StateRequest, LongWrite | PutRequest>, nowMs: number): Outcome<Answer> | undefined {
     switch (request.type) {
-      case "put":
-        return applyPut(this.#space, request);
       case "compact": {
         const refusal = this.store.compact(request.revision);
         return refusal === undefined ? { ok: true, answer: { type: "compact" } } : refused(refusal);
@@ -342,7 +364,7 @@ export class StateMachine {
     reached("lease/revoke-of-missing-lease", !this.lessor.has(leaseId));
     if (!this.lessor.has(leaseId)) return refused("leaseNotFound");
     for (const text of yield* this.lessor.sortedKeysOf(leaseId)) {
-      const existed = this.store.deleteKey(text, undefined);
+      const existed = this.store.deleteKey(text);
       assert(existed, "a key attached to a lease is live");
       reached("lease/revoke-deleted-key");
       this.lessor.detach(text);

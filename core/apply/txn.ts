@@ -9,7 +9,8 @@
  * Why compares are evaluated first: with put a=1, then a nested "if a=1 then …", the nested compare must see the old a.
  *
  * The functions here also attach keys to leases and detach them. Deletes and transactions can cover any number of keys,
- * so they run in slices.
+ * so they run in slices. Ranges and previous values are read only while the room of the answer is open. No change
+ * depends on them.
  * Source: etcd v3 API, KV.Put, KV.DeleteRange, KV.Txn.
  */
 
@@ -20,6 +21,7 @@ import { reached } from "../coverage/reached.ts";
 import type { RefusalName } from "../errors.ts";
 import { noLease, type Revision, revisionOf } from "../ids.ts";
 import type { Lessor } from "../lease/lessor.ts";
+import { type AnswerRoom, memoryOfOne } from "../mvcc/answer-memory.ts";
 import type { Store } from "../mvcc/store.ts";
 import type {
   Compare,
@@ -30,6 +32,7 @@ import type {
   KeyValue,
   PutAnswer,
   PutRequest,
+  RangeRequest,
   TxnAnswer,
   TxnOperation,
   TxnRequest,
@@ -54,28 +57,47 @@ export type Outcome<Body> =
   { readonly ok: true; readonly answer: Body } | { readonly ok: false; readonly refusal: RefusalName };
 
 /** Applies a put outside a transaction. */
-export function applyPut(space: KeySpace, request: PutRequest): Outcome<PutAnswer> {
+export function applyPut(space: KeySpace, request: PutRequest, room: AnswerRoom): Outcome<PutAnswer> {
   const refusal = refusalOfPut(space, request);
   reached("lease/put-with-missing-lease", refusal === "leaseNotFound");
-  return refusal === undefined ? { ok: true, answer: put(space, request) } : { ok: false, refusal };
+  return refusal === undefined ? { ok: true, answer: put(space, request, room) } : { ok: false, refusal };
 }
 
-export function* applyDeleteRange(space: KeySpace, request: DeleteRangeRequest): Sliced<DeleteRangeAnswer> {
+export function* applyDeleteRange(
+  space: KeySpace,
+  request: DeleteRangeRequest,
+  room: AnswerRoom,
+): Sliced<DeleteRangeAnswer> {
   const { store, lessor } = space;
   space.counts.deletes += 1;
-  const prevKvs: KeyValue[] = [];
-  const deleted = yield* store.deleteRange(request, request.prevKv ? prevKvs : undefined, (text) =>
-    lessor.detach(text),
-  );
+  const prevKvs = request.prevKv ? (yield* store.rangeAt(rangeOf(request), store.readRevision, room)).keyValues : [];
+  const deleted = yield* store.deleteRange(request, (text) => lessor.detach(text));
   return { type: "deleteRange", deleted, prevKvs };
 }
 
-export function* applyTxn(space: KeySpace, request: TxnRequest): Sliced<Outcome<TxnAnswer>> {
+const rangeOf = ({ key, rangeEnd }: DeleteRangeRequest): RangeRequest => ({
+  type: "range",
+  key,
+  rangeEnd,
+  limit: 0,
+  revision: 0,
+  sortOrder: "none",
+  sortTarget: "key",
+  serializable: false,
+  keysOnly: false,
+  countOnly: false,
+  minModRevision: 0,
+  maxModRevision: 0,
+  minCreateRevision: 0,
+  maxCreateRevision: 0,
+});
+
+export function* applyTxn(space: KeySpace, request: TxnRequest, room: AnswerRoom): Sliced<Outcome<TxnAnswer>> {
   const path = yield* choosePath(space.store, request);
   const refusal = refusalOfPath(space, request, path);
   reached("mvcc/transaction-refused", refusal !== undefined);
   if (refusal !== undefined) return { ok: false, refusal };
-  const answer = yield* runPath(space, request, path);
+  const answer = yield* runPath(space, request, path, room);
   if (operationCount(answer) > 1) space.counts.txns += 1;
   return { ok: true, answer };
 }
@@ -202,7 +224,7 @@ function nestedPath(path: Path, position: number): Path {
 
 // ---- pass 3: running -------------------------------------------------------------------------------------------
 
-function* runPath(space: KeySpace, request: TxnRequest, path: Path): Sliced<TxnAnswer> {
+function* runPath(space: KeySpace, request: TxnRequest, path: Path, room: AnswerRoom): Sliced<TxnAnswer> {
   const responses: TxnResponse[] = [];
   let nested = 0;
   for (const operation of branchOf(request, path.succeeded)) {
@@ -213,22 +235,22 @@ function* runPath(space: KeySpace, request: TxnRequest, path: Path): Sliced<TxnA
         // The answer of a nested transaction has an empty header: revision 0.
         responses.push({
           revision: revisionOf(0),
-          answer: yield* runPath(space, operation, nestedPath(path, nested++)),
+          answer: yield* runPath(space, operation, nestedPath(path, nested++), room),
         });
         break;
       case "range": {
         space.counts.ranges += 1;
         const at = operation.revision > 0 ? operation.revision : space.store.readRevision;
         reached("mvcc/transaction-read-after-write", at > space.store.currentRevision);
-        responses.push(responseOf(space, yield* space.store.rangeAt(operation, at)));
+        responses.push(responseOf(space, yield* space.store.rangeAt(operation, at, room)));
         break;
       }
       case "put":
-        responses.push(responseOf(space, put(space, operation)));
+        responses.push(responseOf(space, put(space, operation, room)));
         yield costOf(1, operation.key.length + operation.value.length);
         break;
       case "deleteRange":
-        responses.push(responseOf(space, yield* applyDeleteRange(space, operation)));
+        responses.push(responseOf(space, yield* applyDeleteRange(space, operation, room)));
         break;
       default:
         unreachable(operation);
@@ -251,10 +273,11 @@ function operationCount({ responses }: TxnAnswer): number {
 }
 
 /** Without `ignoreLease`, the key is then attached to the request's lease, or to none if that is 0. */
-function put(space: KeySpace, request: PutRequest): PutAnswer {
+function put(space: KeySpace, request: PutRequest, room: AnswerRoom): PutAnswer {
   const { store, lessor, counts } = space;
   let old: KeyValue | undefined;
-  if (request.prevKv || request.ignoreValue) old = store.get(request.key);
+  const showsOld = request.prevKv && !room.isClosed;
+  if (showsOld || request.ignoreValue) old = store.get(request.key);
   else if (request.ignoreLease) old = store.getWithoutValue(request.key);
   const value = request.ignoreValue && old !== undefined ? old.value : request.value;
   const lease = request.ignoreLease && old !== undefined ? old.lease : request.lease;
@@ -264,5 +287,6 @@ function put(space: KeySpace, request: PutRequest): PutAnswer {
   counts.putBytes += request.key.length + value.length;
   if (lease !== noLease && lessor.has(lease)) lessor.attach(lease, textOfBytes(request.key));
   else if (lessor.hasAttachments) lessor.detach(textOfBytes(request.key));
-  return { type: "put", prevKv: request.prevKv ? old : undefined };
+  if (showsOld && old !== undefined) room.take(memoryOfOne(old));
+  return { type: "put", prevKv: showsOld ? old : undefined };
 }

@@ -3,8 +3,9 @@
  */
 
 import { encodeCommand, isWrite } from "../apply/command.ts";
-import type { Applied, StateMachine } from "../apply/state-machine.ts";
+import type { Applied, RoomOf, StateMachine } from "../apply/state-machine.ts";
 import type { MemberConfig } from "../config.ts";
+import { AnswerMemory, noCaller } from "../mvcc/answer-memory.ts";
 import type { Backend, Checksum, Random } from "../ports.ts";
 import type { Entry } from "../raft/message.ts";
 import { Raft } from "../raft/raft.ts";
@@ -52,6 +53,8 @@ export interface MemberOptions {
   /** As the world has last stored it. Default: empty. */
   readonly history?: HistoryRecord;
   readonly nowMs: number;
+  /** The memory of the answers that the world has not sent yet. Default: none. */
+  readonly unsentAnswerBytes?: () => number;
   /** Called after each applied operation on keys, leases, alarms or users, so that the world can measure it. */
   readonly onApplied?: (operation: string, ok: boolean) => void;
 }
@@ -110,7 +113,9 @@ export function createModules(
     budget,
     emit: (streamId, body) => outbox.watchReply(streamId, body),
   });
-  const applier = new Applier({ machine, hub, budget, config, onApplied });
+  const answerMemory = new AnswerMemory(config, start.unsentAnswerBytes);
+  const roomOf: RoomOf = (id) => (proposals.hasCaller(id) ? answerMemory.newRoom() : noCaller);
+  const applier = new Applier({ machine, hub, budget, config, roomOf, onApplied });
   const leadershipTransfers = new LeadershipTransfers({ raft, outbox, config });
   const authenticator = new Authenticator({ machine, config });
   const streamHandler = new StreamRequestHandler({
@@ -148,6 +153,7 @@ export function createModules(
     links,
     quota,
     budget,
+    answerMemory,
     random: start.random.fork("lease-id"),
   });
   const corruption = new CorruptionCheck({ raft, machine, config, outbox, proposals, incarnation, nowMs });

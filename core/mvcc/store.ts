@@ -22,6 +22,7 @@ import type { Backend } from "../ports.ts";
 import type { KeyRange, KeyValue, RangeAnswer, RangeRequest } from "../request.ts";
 import { costOf, finish, keysPerUnit, type Sliced } from "../sliced.ts";
 import type { BackgroundWork } from "../step-budget.ts";
+import { type AnswerRoom, memoryOf, memoryOfOne, unlimitedRoom } from "./answer-memory.ts";
 import type { Change, History, HistorySource } from "./change.ts";
 import { Compaction, type Hold } from "./compaction.ts";
 import { type CompactionHash, type HashedState, hashOfHistory, hashOfNothing, RunningHash } from "./hash.ts";
@@ -204,15 +205,20 @@ export class Store implements HistorySource {
     if (request.countOnly) return answerRange(request, [], 1);
     if (isAnsweredWhole(request, 0)) return answerRange(request, [this.#values.read(key, position)], 1);
     const kept = selected(request, this.#values.lend(key, position), this.#values, this.#thresholdMax);
-    return finish(this.#withWholeValues(answerRange(request, kept === undefined ? [] : [kept], 1), at));
+    return finish(this.#withWholeValues(answerRange(request, kept === undefined ? [] : [kept], 1), at, unlimitedRoom));
   }
 
   /**
    * Reads one range at a revision that is not refused, whatever revision the request names. Writes may be applied
-   * between two pieces; {@link hold} the revision until the last one.
+   * between two pieces; {@link hold} the revision until the last one. The answer is incomplete if the room closes.
    */
-  *rangeAt(request: RangeRequest, at: number): Sliced<RangeAnswer> {
-    if (isSingleKey(request)) return this.#rangeOfKey(request, at);
+  *rangeAt(request: RangeRequest, at: number, room = unlimitedRoom): Sliced<RangeAnswer> {
+    if (room.isClosed) return answerRange(request, [], 0);
+    if (isSingleKey(request)) {
+      const answer = this.#rangeOfKey(request, at);
+      room.take(memoryOf(answer.keyValues));
+      return answer;
+    }
     const limit = fetchLimit(request);
     const thresholdMax = this.#thresholdMax;
     const sorting = { byValue: (a: Excerpt, b: Excerpt): number => this.#compareValues(a, b, at), thresholdMax };
@@ -231,10 +237,8 @@ export class Store implements HistorySource {
       if (position < 0 || key.isTombstoneAt(position)) continue;
       count += 1;
       if (request.pageBytesMax !== undefined && (count > request.limit || bytes >= request.pageBytesMax)) {
-        return yield* this.#withWholeValues(
-          { type: "range", keyValues: fetched, more: true, count: fetched.length },
-          at,
-        );
+        const page: RangeAnswer = { type: "range", keyValues: fetched, more: true, count: fetched.length };
+        return yield* this.#withWholeValues(page, at, room);
       }
       if (fetched.length >= limit) continue;
       const isWhole = isAnsweredWhole(request, fetched.length);
@@ -242,18 +246,22 @@ export class Store implements HistorySource {
       cost += costOf(1, keyValue.key.length + keyValue.value.length);
       const kept = isWhole ? keyValue : selected(request, keyValue, this.#values, thresholdMax);
       if (kept === undefined) continue;
+      if (!room.take(memoryOfOne(kept))) return answerRange(request, [], 0);
       fetched.push(kept);
       bytes += kept.key.length + kept.value.length;
       if (hasSurplus(request, { count: fetched.length, bytes }, thresholdMax)) {
+        const bytesBefore = memoryOf(fetched);
         fetched = yield* withoutSurplus(request, fetched, sorting);
+        room.take(memoryOf(fetched) - bytesBefore);
         bytes = 0;
       }
     }
-    return yield* this.#withWholeValues(answerRange(request, yield* sortRange(request, fetched, sorting), count), at);
+    const answer = answerRange(request, yield* sortRange(request, fetched, sorting), count);
+    return yield* this.#withWholeValues(answer, at, room);
   }
 
   /** Reads the values of which the answer has only an excerpt. */
-  *#withWholeValues(answer: RangeAnswer, at: number): Sliced<RangeAnswer> {
+  *#withWholeValues(answer: RangeAnswer, at: number, room: AnswerRoom): Sliced<RangeAnswer> {
     const excerpts: readonly Excerpt[] = answer.keyValues;
     if (!excerpts.some(({ isCut }) => isCut)) return answer;
     const keyValues = [...excerpts];
@@ -261,6 +269,7 @@ export class Store implements HistorySource {
       if (!excerpt.isCut) continue;
       const key = this.#indexOf(excerpt);
       const whole = this.#values.read(key, key.findAt(at));
+      if (!room.take(whole.value.length - excerpt.value.length)) break;
       keyValues[place] = whole;
       yield costOf(1, whole.key.length + whole.value.length);
     }
@@ -480,11 +489,10 @@ export class Store implements HistorySource {
   /**
    * Deletes the live keys of the range in ascending order.
    *
-   * @param removed receives the deleted key-values; undefined: they are not read
    * @param onDeleted receives each deleted key as a text
    * @returns the number of deleted keys
    */
-  *deleteRange(range: KeyRange, removed: KeyValue[] | undefined, onDeleted: (text: string) => void): Sliced<number> {
+  *deleteRange(range: KeyRange, onDeleted: (text: string) => void): Sliced<number> {
     let deleted = 0;
     const scan = this.#index.scanRange(range);
     for (let key = scan.next(); key !== undefined; key = scan.next()) {
@@ -492,19 +500,19 @@ export class Store implements HistorySource {
         yield 1 / keysPerUnit;
         continue;
       }
-      this.#deleteLive(key, removed);
+      this.#deleteLive(key);
       onDeleted(key.text);
       deleted += 1;
-      yield costOf(1, key.text.length + (removed?.at(-1)?.value.length ?? 0));
+      yield costOf(1, key.text.length);
     }
     return deleted;
   }
 
   /** Deletes one key, given as a text. Returns false when it is absent. */
-  deleteKey(text: string, removed: KeyValue[] | undefined): boolean {
+  deleteKey(text: string): boolean {
     const key = this.#index.get(text);
     if (!key?.isLive) return false;
-    this.#deleteLive(key, removed);
+    this.#deleteLive(key);
     return true;
   }
 
@@ -566,8 +574,7 @@ export class Store implements HistorySource {
 
   // ---- helpers -------------------------------------------------------------------------------------------------
 
-  #deleteLive(key: KeyIndex, removed: KeyValue[] | undefined): void {
-    if (removed !== undefined) removed.push(this.#values.read(key, key.newest));
+  #deleteLive(key: KeyIndex): void {
     this.#resetHashBefore(key);
     this.#liveKeysAdded -= 1;
     const main = this.#current + 1;

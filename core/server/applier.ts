@@ -3,7 +3,7 @@
  * Between its slices the member sends heartbeats, appends to its log and serves reads of the state before the delete.
  * The keys of a received snapshot are loaded in the same way, before the entries after it.
  */
-import type { Applied, StateMachine } from "../apply/state-machine.ts";
+import type { Applied, RoomOf, StateMachine } from "../apply/state-machine.ts";
 import type { MemberConfig } from "../config.ts";
 import type { Entry } from "../raft/message.ts";
 import { costOf, type Sliced } from "../sliced.ts";
@@ -15,6 +15,7 @@ interface ApplierOptions {
   readonly hub: Pick<WatchHub, "acceptsRevision" | "reset">;
   readonly budget: StepBudget;
   readonly config: Pick<MemberConfig, "keysPerStepMax">;
+  readonly roomOf: RoomOf;
   readonly onApplied: (entry: Entry, applied: Applied) => void;
 }
 
@@ -69,13 +70,13 @@ export class Applier {
 
   /** Applies entries until this step has done enough. Returns true when it completed at least one. */
   advance(nowMs: number): boolean {
-    const { machine, hub, budget, onApplied } = this.#options;
+    const { machine, hub, budget, roomOf, onApplied } = this.#options;
     const before = machine.appliedIndex;
     while (budget.mayWrite && hub.acceptsRevision && !this.isLoading) {
       const batch = this.#batches[0];
       const entry = batch?.[this.#position];
       if (batch === undefined || entry === undefined) break;
-      const begun = this.#suspended ?? machine.begin(entry, nowMs);
+      const begun = this.#suspended ?? machine.begin(entry, nowMs, roomOf);
       const applied = "changes" in begun ? begun : this.#run(begun);
       if (applied === undefined) break;
       budget.noteWrite(costOf(1, entry.data.length));

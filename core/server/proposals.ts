@@ -180,6 +180,12 @@ export class Proposals {
     }
   }
 
+  /** Whether a client of this incarnation waits for the entry with that id. */
+  hasCaller(id: ProposalId): boolean {
+    const isOwn = id.origin === this.#origin && id.incarnation === this.#incarnation;
+    return isOwn && this.#waiting.get(id.sequence) !== undefined;
+  }
+
   /** The entry with that id was applied. Returns undefined when no client of this incarnation waits for it. */
   settle(id: ProposalId, result: NonNullable<Applied["result"]>): Settled | undefined {
     reached(

@@ -3,7 +3,7 @@
  */
 
 import type { MemberConfig } from "../../core/index.ts";
-import type { StateMachine, StepBudget } from "../../core/store-only.ts";
+import type { AnswerMemory, StateMachine, StepBudget } from "../../core/store-only.ts";
 import { HistoryKeyValues } from "../../scenarios/session/history-key-values.ts";
 import { Digest } from "../digest.ts";
 import type { Observation } from "../recording/recorder.ts";
@@ -56,6 +56,7 @@ export interface MemberView {
   readonly config: MemberConfig;
   readonly machine: StateMachine;
   readonly budget: StepBudget;
+  readonly answerMemory: AnswerMemory;
   /** The model after the last entry that the member has applied. */
   readonly state: ModelState;
   readonly run: Run;

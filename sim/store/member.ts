@@ -4,7 +4,7 @@
  */
 
 import type { Entry, MemberConfig } from "../../core/index.ts";
-import { type Applied, Applier, StateMachine, StepBudget } from "../../core/store-only.ts";
+import { AnswerMemory, type Applied, Applier, noCaller, StateMachine, StepBudget } from "../../core/store-only.ts";
 import { roleText } from "../../scenarios/history/beliefs.ts";
 import type { SimBackend } from "../backend/backend.ts";
 import { act } from "../recording/recorder.ts";
@@ -12,6 +12,7 @@ import type { ClientKnowledge, MemberView, Run } from "./context.ts";
 import type { ModelState } from "./model/state.ts";
 import type { MemberName, Pace } from "./plan.ts";
 import { initialRecords } from "./requests.ts";
+import { hasCaller } from "./rules/answer-limit.ts";
 import { checkApplied } from "./rules/answers.ts";
 import { expectSame, fail } from "./rules/expect.ts";
 import { LeaseTimers } from "./rules/lease-timers.ts";
@@ -41,6 +42,7 @@ export class StoreMember implements MemberView {
   readonly cluster: ClientKnowledge;
   readonly machine: StateMachine;
   readonly budget: StepBudget;
+  readonly answerMemory: AnswerMemory;
   readonly streams: WatchStreams;
   readonly reads: Reads;
   readonly logins: Logins;
@@ -65,6 +67,7 @@ export class StoreMember implements MemberView {
     this.state = cluster.log.stateAt(durableIndex);
     this.#receivedIndex = durableIndex;
     this.budget = new StepBudget(config);
+    this.answerMemory = new AnswerMemory(config);
     this.#stepWork = new StepWork(this, backend);
     this.streams = new WatchStreams(this);
     this.reads = new Reads(this);
@@ -76,6 +79,7 @@ export class StoreMember implements MemberView {
       hub: this.streams.hub,
       budget: this.budget,
       config,
+      roomOf: ({ sequence: index }) => (hasCaller(this, index) ? this.answerMemory.newRoom() : noCaller),
       onApplied: (entry, applied) => this.#noteApplied(entry, applied),
     });
     run.trace?.(

@@ -19,6 +19,7 @@ export type MemberName = (typeof memberNames)[number];
 
 /** The settings that a plan may change, with values at which a short run reaches the limit. */
 export const smallLimits = {
+  answerBytesMax: [1, 900, 2_000, 8_000],
   keysPerStepMax: [1, 2, 3, 8],
   thresholdMax: [2, 2, 3, 5],
   readEntriesPerStepMax: [1, 1, 2, 5],

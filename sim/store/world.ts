@@ -216,7 +216,9 @@ export class StoreWorld implements StepWorld<StoreStep> {
 
 /** No work waits for a tick, so a member that rests has none left. */
 function checkRest(member: StoreMember): void {
-  const { machine, streams } = member;
+  const { machine, streams, answerMemory } = member;
+  if (answerMemory.takenBytes !== 0)
+    fail(member, "work-never-ends", `the member rests, but answers still hold ${answerMemory.takenBytes} bytes`);
   if (streams.hub.counts.behind > 0) fail(member, "work-never-ends", "the member rests, but a watch is still behind");
   if (machine.store.compactionCounts.isPending)
     fail(member, "work-never-ends", "the member rests, but the compaction is not complete");

@@ -13,6 +13,7 @@ export const costlyFiles: readonly string[] = [
   "test/chaos/drill/procedure/procedures.real.test.ts",
   "test/chaos/drill/store.real.test.ts",
   "test/chaos/member/backend-check.test.ts",
+  "test/chaos/member/large-answers.real.test.ts",
   "test/chaos/member/process.real.test.ts",
   "test/chaos/member/storage/model.test.ts",
   "test/chaos/member/wal-dir.real.test.ts",

@@ -183,6 +183,8 @@ describe("over some seeds mixed-everything", () => {
         .filter((field) => !varied.has(field))
         .sort(),
     ).toEqual([
+      // The clients of a plan need their answers. The store scope sets it.
+      "answerBytesMax",
       // Makes every restart wait for more than a quorum. disk-rolled-back and the raft scope set it.
       "distrustDisk",
       // Needs clocks that differ by exactly the allowance.

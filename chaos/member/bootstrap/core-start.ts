@@ -13,6 +13,7 @@ import {
 } from "../../../core/index.ts";
 import { messageOf } from "../../../core/text.ts";
 import type { LmdbBackend } from "../backend.ts";
+import { UnsentAnswers } from "../calls/unsent-answers.ts";
 import { MemberClock } from "../clock.ts";
 import { DurableRecord, endOfLog } from "../disk/durable-record.ts";
 import { rewriteDoubtful } from "../disk.ts";
@@ -30,6 +31,7 @@ export interface StartedCore {
   readonly clock: MemberClock;
   readonly checksum: Checksum;
   readonly durable: DurableRecord;
+  readonly unsentAnswers: UnsentAnswers;
   /** Outputs of the start. The loop must carry them out before the first step. */
   readonly outputs: readonly Output[];
   /** Reports each entry that is applied from this call on. Entries replayed during the start are not reported. */
@@ -59,6 +61,7 @@ export function startCore(start: {
   let reportApplied = (_operation: string, _ok: boolean): void => {};
   const clock = new MemberClock(directory.points);
   const checksum = nativeChecksum(log);
+  const unsentAnswers = new UnsentAnswers();
   const started = startFrom(directory.backend, {
     identity: { name: flags.name, memberId, clusterId, clientUrls: flags.advertiseClientUrls },
     config: flags.config,
@@ -70,6 +73,7 @@ export function startCore(start: {
     disk: directory.disk,
     history,
     nowMs: clock.nowMs(),
+    unsentAnswerBytes: () => unsentAnswers.bytes,
     forceNewCluster: flags.forceNewCluster,
     onApplied: (operation, ok) => reportApplied(operation, ok),
   });
@@ -92,6 +96,7 @@ export function startCore(start: {
     clock,
     checksum,
     durable,
+    unsentAnswers,
     outputs: started.outputs,
     onApplied: (listener) => {
       reportApplied = listener;

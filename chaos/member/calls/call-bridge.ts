@@ -11,6 +11,7 @@ import {
   InflightMap,
   type Input,
   type MemberId,
+  memoryOfAnswer,
   type RefusalName,
   type Reply,
   type Request,
@@ -33,12 +34,14 @@ import { finishInSlices } from "../backend/turn-budget.ts";
 import { Fragments } from "./fragments.ts";
 import { SendQueue } from "./send-queue.ts";
 import { SharedReplies } from "./shared-replies.ts";
+import type { UnsentAnswers } from "./unsent-answers.ts";
 
 export type { CallStatus };
 
 /** Receives the result of a unary call. Exactly one method is called, unless the client is gone. */
 export interface UnaryAnswer {
-  answer(bytes: Uint8Array): void;
+  /** @param unsent a transport that cannot send the answer at once counts its memory here */
+  answer(bytes: Uint8Array, unsent?: UnsentAnswers): void;
   fail(status: CallStatus): void;
 }
 
@@ -85,6 +88,7 @@ export interface CallBridgeOptions {
   /** Adds an input for the member. The reply may come before this returns. */
   readonly submit: (input: WithoutTime<ClientInput>) => void;
   readonly facts: ServerFacts;
+  readonly unsentAnswers?: UnsentAnswers;
   readonly durations?: {
     noteRequest(request: Request, reply: Reply, seconds: number): void;
     noteWatchReply(reply: WatchReply, seconds: number): void;
@@ -278,12 +282,12 @@ export class CallBridge {
     }
     this.#options.durations?.noteRequest(waiting.request, reply, secondsSince(waiting.startedMs));
     const sliced = reply.ok ? waiting.call.encodeSliced(reply.header, reply.answer) : undefined;
-    if (sliced !== undefined) {
-      this.#answerInSlices(requestId, waiting, sliced);
+    if (reply.ok && sliced !== undefined) {
+      this.#answerInSlices(requestId, waiting, sliced, memoryOfAnswer(reply.answer));
       return;
     }
     this.#waiting.delete(requestId);
-    const { signToken } = this.#options;
+    const { signToken, facts, unsentAnswers } = this.#options;
     if (reply.ok && reply.answer.type === "authenticate" && signToken !== undefined) {
       const { user, authRevision, passwordStamp } = reply.answer;
       const { header, answer } = reply;
@@ -293,18 +297,20 @@ export class CallBridge {
           const text = messageOf(error);
           waiting.to.fail({ code: rpcCodeNumbers.UNKNOWN, text });
         });
-    } else if (reply.ok) waiting.to.answer(waiting.call.encodeAnswer(reply.header, reply.answer, this.#options.facts));
+    } else if (reply.ok) waiting.to.answer(waiting.call.encodeAnswer(reply.header, reply.answer, facts), unsentAnswers);
     else waiting.to.fail(statusOf(reply.refusal));
     this.#noteIdle();
   }
 
   /** The call counts as waiting until its answer is encoded. Nothing more is encoded once its client has gone. */
-  #answerInSlices(requestId: RequestId, waiting: WaitingCall, work: Sliced<Uint8Array>): void {
+  #answerInSlices(requestId: RequestId, waiting: WaitingCall, work: Sliced<Uint8Array>, heldBytes: number): void {
+    const { unsentAnswers } = this.#options;
+    const release = unsentAnswers?.hold(heldBytes);
     const isWanted = (): boolean => this.#waiting.get(requestId) === waiting;
     const answer = (bytes: Uint8Array | undefined): void => {
       if (!isWanted()) return;
       this.#waiting.delete(requestId);
-      if (bytes !== undefined) waiting.to.answer(bytes);
+      if (bytes !== undefined) waiting.to.answer(bytes, unsentAnswers);
       this.#noteIdle();
     };
     const fail = (error: unknown): void => {
@@ -312,7 +318,7 @@ export class CallBridge {
       waiting.to.fail(tooLarge(error));
       this.#noteIdle();
     };
-    finishInSlices(work, isWanted).then(answer).catch(fail);
+    finishInSlices(work, isWanted).finally(release).then(answer).catch(fail);
   }
 
   #answerSigned({ call, to }: WaitingCall, header: Header, answer: TokenAnswer, token: string | undefined): void {

@@ -185,6 +185,7 @@ function interpret(given: Given): MemberFlags {
     catchUpBytesMax:
       whole("snapshot-catchup-bytes") ||
       Math.min(defaultMemberConfig.catchUpBytesMax, Math.floor(heapLimitBytes() / 4)),
+    answerBytesMax: Math.floor(heapLimitBytes() / 4),
     segmentBytesMax: whole("wal-segment-bytes"),
     requestBytesMax: whole("max-request-bytes"),
     txnOperationsMax: whole("max-txn-ops"),

@@ -7,6 +7,7 @@ import { answerHead, refusalHead, trailersOf } from "../../../core/wire/http2/gr
 import { framed, type MessageReader, prefixOf } from "../../../core/wire/http2/messages.ts";
 import { type CallStatus, type OpenStream, statusOf } from "../calls/call-bridge.ts";
 import type { CallTarget } from "../calls/call-router.ts";
+import type { UnsentAnswers } from "../calls/unsent-answers.ts";
 import type { CallHead } from "./metadata.ts";
 import { messageReaderOf, pooled } from "./node-bytes.ts";
 import type { Stream } from "./stream.ts";
@@ -48,7 +49,7 @@ export function serveUnary({ target, path, head, stream, messageBytesMax }: Inco
     refuse(stream, status);
     if (isOurs) giveUp?.();
   };
-  const answer = (bytes: Uint8Array): void => {
+  const answer = (bytes: Uint8Array, unsent?: UnsentAnswers): void => {
     if (ended) return;
     if (bytes.length > keptBytesMax && stream.hasNoRoomFor(bytes.length)) {
       fail(notKept);
@@ -62,6 +63,7 @@ export function serveUnary({ target, path, head, stream, messageBytesMax }: Inco
       stream.respond(answerHead, false);
       stream.write(prefixOf(bytes), bytes);
       stream.end(trailersOf(undefined));
+      if (!stream.isOver) stream.onOver = unsent?.hold(bytes.length);
     }
   };
   const reader = messageReaderOf(messageBytesMax, head.encoding, (message) => {

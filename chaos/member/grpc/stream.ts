@@ -57,6 +57,8 @@ export class Stream {
   readonly openedMs: number;
   readonly #connection: StreamConnection;
   handler: StreamHandler | undefined;
+  /** Called once, when all data is sent or dropped. */
+  onOver: (() => void) | undefined;
   /** Flow control window of the client for this stream. */
   sendWindow: number;
   /** Bytes that the client may still send before the window is enlarged. */
@@ -283,6 +285,8 @@ export class Stream {
 
   #drop(): void {
     this.#isOver = true;
+    this.onOver?.();
+    this.onOver = undefined;
     this.#holdQueued(-this.#queued);
     if (this.#large !== undefined) this.#holdLarge(undefined);
     this.holdRequest(0);

@@ -86,11 +86,11 @@ export class CallMeter implements CallTarget {
       this.#onHandled({ path, kind: counts.kind, code, text, seconds, bytesReceived: bytes.length, bytesSent });
     };
     const giveUp = this.#target.unary(path, bytes, options, {
-      answer: (answer) => {
+      answer: (answer, unsent) => {
         counts.sent++;
         this.bytesSent += answer.length;
         end(ok, "", answer.length);
-        to.answer(answer);
+        to.answer(answer, unsent);
       },
       fail: (status) => {
         end(status.code, status.text, 0);

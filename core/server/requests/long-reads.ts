@@ -7,7 +7,7 @@
  *                   ├── a place is free ──▶ running: one slice a step, in turn ──▶ answered
  *                   └── all are taken ────▶ waiting: begins again when a place is free
  *
- * Only running reads keep a partial result, so their number bounds the memory. Hashes have one place, because equal
+ * Only running reads keep a partial result, within the memory for answers. Hashes have one place, because equal
  * hashes share one computation: a hash that waits joins the next one that it equals.
  */
 
@@ -17,6 +17,7 @@ import type { Credential } from "../../auth/identity.ts";
 import type { MemberConfig } from "../../config.ts";
 import { reached } from "../../coverage/reached.ts";
 import type { RequestId } from "../../ids.ts";
+import { type AnswerMemory, unlimitedRoom } from "../../mvcc/answer-memory.ts";
 import type { StepBudget } from "../../step-budget.ts";
 import type { Outbox } from "../outbox.ts";
 
@@ -44,6 +45,7 @@ export class LongReads {
   readonly #machine: StateMachine;
   readonly #outbox: Outbox;
   readonly #budget: StepBudget;
+  readonly #answerMemory: AnswerMemory;
   readonly #config: MemberConfig;
   /** In the order of their next slices. Those that began in this step are last. */
   #running: Running[] = [];
@@ -58,11 +60,13 @@ export class LongReads {
     readonly machine: StateMachine;
     readonly outbox: Outbox;
     readonly budget: StepBudget;
+    readonly answerMemory: AnswerMemory;
     readonly config: MemberConfig;
   }) {
     this.#machine = options.machine;
     this.#outbox = options.outbox;
     this.#budget = options.budget;
+    this.#answerMemory = options.answerMemory;
     this.#config = options.config;
     this.#places = Math.min(runningMax, options.config.thresholdMax);
   }
@@ -84,7 +88,9 @@ export class LongReads {
         return;
       }
     }
-    const begun = this.#machine.beginRead(request.request);
+    // A page has a bound of its own, so a stream of pages can read any range.
+    const isPage = request.request.type === "range" && request.request.pageBytesMax !== undefined;
+    const begun = this.#machine.beginRead(request.request, isPage ? unlimitedRoom : this.#answerMemory.newRoom());
     if (!begun.ok) {
       this.#outbox.refuse(request.requestId, begun.refusal);
       return;
@@ -168,6 +174,7 @@ export class LongReads {
   #advance({ requests, read }: Running): boolean {
     if (!read.isCurrent) {
       reached("read/long-read-met-snapshot");
+      read.end();
       for (const request of requests) this.#wait(request);
       return true;
     }

@@ -23,6 +23,7 @@ import { leaseTtlMinSeconds } from "../../config.ts";
 import { reached } from "../../coverage/reached.ts";
 import type { RefusalName } from "../../errors.ts";
 import { type LeaseId, leaseIdOf, noLease, type RequestId } from "../../ids.ts";
+import type { AnswerMemory } from "../../mvcc/answer-memory.ts";
 import { isSingleKey } from "../../mvcc/tree-index.ts";
 import type { Backend, Random } from "../../ports.ts";
 import type { Raft } from "../../raft/raft.ts";
@@ -64,6 +65,7 @@ export interface RequestHandlerOptions {
   readonly links: PeerLinks;
   readonly quota: Quota;
   readonly budget: StepBudget;
+  readonly answerMemory: AnswerMemory;
   /** Generates lease ids for clients that let the member choose. */
   readonly random: Random;
 }

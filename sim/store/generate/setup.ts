@@ -28,8 +28,8 @@ const frequentLimits = [
   "tokenTtlSeconds",
 ];
 
-/** While this one is small, most transactions are refused. */
-const rareLimit = "txnOperationsMax";
+/** While one of these is small, many calls are refused. */
+const rareLimits = ["txnOperationsMax", "answerBytesMax"];
 
 function generateSettings(random: Random, size: StoreSetup["size"]): Settings {
   if (size === "large") {
@@ -43,7 +43,7 @@ function generateSettings(random: Random, size: StoreSetup["size"]): Settings {
   const percent = oneOf(random, [5, 25, 50]);
   const settings: { [field: string]: number | boolean } = {};
   for (const [field, values] of limits) {
-    if (withProbability(random, frequentLimits.includes(field) ? 60 : field === rareLimit ? 8 : percent))
+    if (withProbability(random, frequentLimits.includes(field) ? 60 : rareLimits.includes(field) ? 8 : percent))
       settings[field] = oneOf<number>(random, values);
   }
   if ("leaseCheckpointMs" in settings) settings["leaseCheckpoints"] = true;

@@ -16,6 +16,7 @@ import { isDataCommand, type ModelState } from "../model/state.ts";
 import { type Command, type FilteredRange, isPage, type KeyRead } from "../operations.ts";
 import { idOfMember, recordOf } from "../requests.ts";
 import { storeOperationText } from "../story.ts";
+import { checkAnswerFits, isRefusedForSize, lacksCaller } from "./answer-limit.ts";
 import { expectSame, expectSameHash, show } from "./expect.ts";
 
 export type Result =
@@ -25,7 +26,8 @@ export type Result =
 /** Call it when `member.state` is the state after the entry. */
 export function checkApplied(member: MemberView, { entry, command, outcome }: Committed, applied: Applied): void {
   const { result } = applied;
-  const refusal = result?.ok === false ? result.refusal : undefined;
+  const isTooLarge = isRefusedForSize(member, result, { ...outcome, hasChanges: applied.changes.length > 0 });
+  const refusal = result?.ok === false && !isTooLarge ? result.refusal : undefined;
   const revision = member.machine.store.currentRevision;
   member.run.trace?.(
     ...act(
@@ -57,7 +59,11 @@ export function checkApplied(member: MemberView, { entry, command, outcome }: Co
     expected: { changedKeys: outcome.state.kv.changes.slice(before.kv.changes.length).map(({ key }) => key) },
     actual: { changedKeys: applied.changes.map(({ keyValue }) => textOfBytes(keyValue.key)) },
   });
-  if (outcome.answer !== undefined && isDataCommand(command)) {
+  if (isTooLarge) return;
+  if (outcome.answer !== undefined && lacksCaller(member, entry.index, command)) {
+    expectSame(member, "wrong-answer", { of: command, expected: undefined, actual: result });
+  } else if (outcome.answer !== undefined && isDataCommand(command)) {
+    checkAnswerFits(member, result);
     const answer = withGrantedTime(outcome.answer, outcome.state, result);
     compare(member, command, { ok: true, state: outcome.state.kv, answer }, result);
   } else if (result?.ok === true) {
@@ -100,9 +106,12 @@ export function fieldsOfAnswer(command: Command, before: ModelState, after: Mode
 /** @param kv the model at the time when the read began */
 export function checkRead(member: MemberView, read: KeyRead, kv: KvState, result: Result): void {
   if (read.op === "hashKv") checkHash(member, read.revision, kv, result);
-  else if (read.op === "filteredRange")
-    compare(member, { ...read.range, ...read.filter }, readFiltered(kv, read), result);
-  else compare(member, read, applyKv(kv, read), result);
+  else {
+    const model = read.op === "filteredRange" ? readFiltered(kv, read) : applyKv(kv, read);
+    if (model.ok && isRefusedForSize(member, result, { state: { kv }, answer: model.answer, hasChanges: false }))
+      return;
+    compare(member, read.op === "filteredRange" ? { ...read.range, ...read.filter } : read, model, result);
+  }
 }
 
 function compare(member: MemberView, operation: UnaryOperation, model: KvResult, result: Result | undefined): void {

@@ -16,8 +16,9 @@ import { type BackgroundWork, LeaseQueries, LongReads, Outbox } from "../../../c
 import { firstDifference } from "../../../scenarios/model/first-difference.ts";
 import { type KvState, keysOfLease } from "../../../scenarios/model/kv.ts";
 import type { MemberView } from "../context.ts";
-import type { KeyRead } from "../operations.ts";
+import { isPage, type KeyRead } from "../operations.ts";
 import { idOfLease } from "../requests.ts";
+import { checkAnswerFits } from "./answer-limit.ts";
 import { checkRead } from "./answers.ts";
 import { expectSame, fail } from "./expect.ts";
 
@@ -40,6 +41,7 @@ export class Reads {
       machine: member.machine,
       outbox: this.#outbox,
       budget: member.budget,
+      answerMemory: member.answerMemory,
       config: member.config,
     });
   }
@@ -106,6 +108,7 @@ export class Reads {
       const { requestId, reply } = output;
       const { read, kv } = this.#waiting(requestId);
       this.#unanswered.delete(requestId);
+      if (read.op !== "filteredRange" || !isPage(read)) checkAnswerFits(this.#member, reply);
       checkRead(
         this.#member,
         read,

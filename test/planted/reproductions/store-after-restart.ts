@@ -15,7 +15,7 @@ export function reproduce(): void {
   member.answer(putOf("a", "2"));
   member.answer(putOf("b", "3"));
   member.answer({ type: "compact", revision: 3, physical: false });
-  member.machine.store.deleteKey("b", undefined);
+  member.machine.store.deleteKey("b");
   member.machine.store.suspend();
 
   const restarted = new TestMachine({}, member.backend);

@@ -8,7 +8,16 @@ import { rpcCodeNumbers } from "../../../../core/index.ts";
 import type { CallStatus } from "../../calls/call-bridge.ts";
 import type { CallTarget } from "../../calls/call-router.ts";
 import type { Method } from "../../calls/service-definitions.ts";
-import { badRequest, bytesOfJson, errorBody, internal, largeJsonOf, openJsonStream, optionsOf } from "./messages.ts";
+import {
+  badRequest,
+  bytesOfJson,
+  errorBody,
+  holdUntilClosed,
+  internal,
+  largeJsonOf,
+  openJsonStream,
+  optionsOf,
+} from "./messages.ts";
 import { jsonRoutes } from "./routes.ts";
 import { JsonValues } from "./values.ts";
 
@@ -86,7 +95,8 @@ function serveUnary(
       return fail(response, badRequest(error));
     }
     const giveUp = target.unary(route.path, bytes, optionsOf(request), {
-      answer: (answer) => {
+      answer: (answer, unsent) => {
+        holdUntilClosed(response, answer, unsent);
         sendAnswer(response, route, answer).catch((error: unknown) => fail(response, internal(error)));
       },
       fail: (status) => fail(response, status),

@@ -3,6 +3,7 @@
  */
 
 import type { IncomingMessage } from "node:http";
+import type { Writable } from "node:stream";
 import { fromJson, type JsonValue, toBinary } from "@bufbuild/protobuf";
 import { finish, rpcCodeNumbers } from "../../../../core/index.ts";
 import { messageOf } from "../../../../core/text.ts";
@@ -11,6 +12,7 @@ import { type CallOptions, type CallStatus, credentialOf, type OpenStream } from
 import type { CallTarget } from "../../calls/call-router.ts";
 import { SendQueue } from "../../calls/send-queue.ts";
 import type { Method } from "../../calls/service-definitions.ts";
+import type { UnsentAnswers } from "../../calls/unsent-answers.ts";
 import { refuseRepeats } from "./repeats.ts";
 import { jsonOf } from "./text.ts";
 import { parseValue } from "./values.ts";
@@ -34,6 +36,12 @@ export async function largeJsonOf(
 ): Promise<readonly Buffer[] | undefined> {
   const work = jsonOf(route.output, bytes);
   return bytes.length <= smallBytesMax ? finish(work) : finishInSlices(work, isWanted);
+}
+
+/** Counts the memory of a large answer and of its text, until the response or the connection is closed. */
+export function holdUntilClosed(to: Writable, answer: Uint8Array, unsent: UnsentAnswers | undefined): void {
+  if (answer.length > smallBytesMax && unsent !== undefined && !to.destroyed)
+    to.once("close", unsent.hold(2 * answer.length));
 }
 
 /** Opens a stream whose responses arrive in order as pieces of JSON text. Large ones are converted in slices. */

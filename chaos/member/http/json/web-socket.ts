@@ -11,7 +11,16 @@ import { rpcCodeNumbers } from "../../../../core/index.ts";
 import type { CallOptions, CallStatus } from "../../calls/call-bridge.ts";
 import type { Method } from "../../calls/service-definitions.ts";
 import type { JsonGatewayOptions } from "./gateway.ts";
-import { badRequest, bytesOfJson, errorBody, internal, largeJsonOf, openJsonStream, optionsOf } from "./messages.ts";
+import {
+  badRequest,
+  bytesOfJson,
+  errorBody,
+  holdUntilClosed,
+  internal,
+  largeJsonOf,
+  openJsonStream,
+  optionsOf,
+} from "./messages.ts";
 import { jsonRoutes } from "./routes.ts";
 import { JsonValues } from "./values.ts";
 
@@ -24,6 +33,7 @@ interface Call {
 
 /** Sends responses to the client, as JSON text. After `end` it sends nothing. */
 interface Answers {
+  readonly socket: Duplex;
   readonly isEnded: boolean;
   /** @param taken called when the response has left this process's buffers */
   send(text: Buffer, taken: () => void): void;
@@ -80,6 +90,7 @@ function serveCall(
   let ended = false;
   let call: Call | undefined;
   const answers: Answers = {
+    socket,
     get isEnded() {
       return ended;
     },
@@ -145,7 +156,8 @@ function unaryCall({ target }: JsonGatewayOptions, route: Method, options: CallO
         return fail(badRequest(error));
       }
       giveUp = target.unary(route.path, bytes, options, {
-        answer: (answer) => {
+        answer: (answer, unsent) => {
+          holdUntilClosed(to.socket, answer, unsent);
           send(answer).catch((error: unknown) => fail(internal(error)));
         },
         fail,
