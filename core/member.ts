@@ -43,6 +43,7 @@ import type { LeaseCalls } from "./server/requests/lease-calls.ts";
 import type { Quota } from "./server/requests/quota.ts";
 import type { RequestHandler } from "./server/requests/request-handler.ts";
 import type { StreamRequestHandler } from "./server/requests/stream-request-handler.ts";
+import type { WatchRights } from "./server/requests/watch-rights.ts";
 import { RollbackDetector } from "./server/rollback.ts";
 import type { Snapshots } from "./server/snapshots.ts";
 import type { StatusEvents } from "./server/status-events.ts";
@@ -69,6 +70,7 @@ export class Member extends MemberView {
   readonly #links: PeerLinks;
   readonly #authenticator: Authenticator;
   readonly #streamHandler: StreamRequestHandler;
+  readonly #watchRights: WatchRights;
   readonly #authHandler: AuthRequestHandler;
   readonly #quota: Quota;
   readonly #requestHandler: RequestHandler;
@@ -106,6 +108,7 @@ export class Member extends MemberView {
     this.#leadershipTransfers = modules.leadershipTransfers;
     this.#authenticator = modules.authenticator;
     this.#streamHandler = modules.streamHandler;
+    this.#watchRights = modules.watchRights;
     this.#authHandler = modules.authHandler;
     this.#quota = modules.quota;
     this.#requestHandler = modules.requestHandler;
@@ -188,6 +191,8 @@ export class Member extends MemberView {
 
   #continuePostponed(): void {
     this.#servePostponed();
+    // A snapshot may have changed the rights, and the watches are about to read the history that it has brought.
+    this.#watchRights.review(this.#nowMs);
     this.#budget.runBackground(this.#background);
     this.#requestHandler.answerCompactions();
   }
@@ -401,6 +406,7 @@ export class Member extends MemberView {
     if (applied.operation !== undefined) this.#onApplied?.(applied.operation, applied.result?.ok !== false);
     this.#proposals.noteApplied(entry);
     if (applied.reconfigured) this.#noteReconfigured();
+    this.#watchRights.review(this.#nowMs);
     if (applied.changes.length > 0) this.#hub.notify(applied.changes, this.#machine.store.currentRevision);
     // An entry of a previous incarnation does not show that this one has published its attributes.
     const isOwn = applied.published === this.#identity.memberId && applied.id?.incarnation === this.#incarnation;

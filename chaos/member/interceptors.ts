@@ -56,9 +56,13 @@ export function interceptorChain(options: {
     new MessageSizeLimit(new CallRouter(callBridge, programs), messageBytesMaxOf(flags.config)),
     slowCalls({ warnAboveMs: flags.warnUnaryMs, log, observe: metrics.noteHandled }),
   );
-  const guarded = new AdminAuthorization(calls, ({ credential }) => {
-    const refusal = member.refusalOfOperator(credential, nowMs());
-    return refusal === undefined ? undefined : statusOf(refusal);
-  });
+  const guarded = new AdminAuthorization(
+    calls,
+    ({ credential }) => {
+      const refusal = member.refusalOfOperator(credential, nowMs());
+      return refusal === undefined ? undefined : statusOf(refusal);
+    },
+    () => member.authVersion,
+  );
   return { calls, target: new StartGate(tokens === undefined ? guarded : new TokenChecker(guarded, tokens)) };
 }

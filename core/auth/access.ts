@@ -72,7 +72,7 @@ export function refusalOfCall(
   }
 }
 
-/** A watch needs read permission for its range. It is checked once, when the watch is created. */
+/** A watch needs read permission for its range. watch-rights.ts checks it again after each change. */
 export function refusalOfWatch(auth: AuthStore, identity: Identity, range: KeyRange): RefusalName | undefined {
   if (!auth.enabled || identity.type === "member") return undefined;
   const rights = rightsOf(auth, identity);

@@ -84,6 +84,11 @@ export class AuthStore {
     return this.#revision;
   }
 
+  /** Differs after each change. Unlike the revision, it also counts the enabling of authentication. */
+  get version(): number {
+    return 2 * this.#revision + Number(this.#enabled);
+  }
+
   user(name: string): User | undefined {
     return this.#users.get(name);
   }

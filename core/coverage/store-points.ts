@@ -63,6 +63,7 @@ export const storePoints = {
   "auth/token-ahead-of-member": "A token reached a member before the entry that created it.",
   "auth/token-refused": "A client presented a token that the member no longer knows.",
   "auth/token-lost-during-read": "A token became invalid while its read was waiting.",
+  "auth/watch-lost-its-right": "A member cancelled a watch, because its user may not read its keys any more.",
   "auth/stream-request-refused": "A member refused a watch or a renewal because of its credential.",
   "auth/committed-write-denied": "A committed write was refused, because its user lacks a permission.",
   "auth/identity-outdated": "Users or roles changed between the identification of a caller and its request.",

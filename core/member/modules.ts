@@ -32,6 +32,7 @@ import { Quota } from "../server/requests/quota.ts";
 import { RequestHandler } from "../server/requests/request-handler.ts";
 import { StreamRequestHandler } from "../server/requests/stream-request-handler.ts";
 import { Streams } from "../server/requests/streams.ts";
+import { WatchRights } from "../server/requests/watch-rights.ts";
 import { Snapshots } from "../server/snapshots.ts";
 import { StatusEvents } from "../server/status-events.ts";
 import { type BackgroundWork, StepBudget } from "../step-budget.ts";
@@ -118,12 +119,14 @@ export function createModules(
   const applier = new Applier({ machine, hub, budget, config, roomOf, onApplied });
   const leadershipTransfers = new LeadershipTransfers({ raft, outbox, config });
   const authenticator = new Authenticator({ machine, config });
+  const watchRights = new WatchRights({ auth: machine.auth, authenticator, hub, streams });
   const streamHandler = new StreamRequestHandler({
     reads,
     raft,
     authenticator,
     machine,
     hub,
+    watchRights,
     leaseCalls,
     streams,
     outbox,
@@ -208,6 +211,7 @@ export function createModules(
     leadershipTransfers,
     authenticator,
     streamHandler,
+    watchRights,
     authHandler,
     quota,
     requestHandler,

@@ -53,6 +53,10 @@ export class MemberView {
   get members(): readonly MemberRecord[] {
     return this.#machine.membership.records;
   }
+  /** Differs after each change of users, roles or the switch of authentication. */
+  get authVersion(): number {
+    return this.#machine.auth.version;
+  }
   get alarms(): readonly AlarmRecord[] {
     return this.#machine.alarms.records;
   }

@@ -156,7 +156,7 @@ export class WatchHub {
         this.#create(stream, request);
         return;
       case "watchCancel":
-        this.#cancel(stream, request.watchId);
+        this.cancel(streamId, request.watchId, "");
         return;
       case "watchProgress":
         stream.progressAsked = true;
@@ -166,6 +166,11 @@ export class WatchHub {
       default:
         unreachable(request);
     }
+  }
+
+  /** The watches of the stream that may still get events, oldest first. */
+  liveWatchesOf(streamId: StreamId): readonly Pick<Watcher<unknown>, "watchId" | "range">[] {
+    return [...(this.#streams.get(streamId)?.watchers.values() ?? [])].filter(({ state }) => state !== "gone");
   }
 
   /** Refuses a create request for a reason found outside the hub. */
@@ -303,15 +308,16 @@ export class WatchHub {
   }
 
   /** Also answers for an id whose watch was cancelled by a compaction. */
-  #cancel(stream: WatchStream, watchId: WatchId): void {
-    const watcher = stream.watchers.get(watchId);
+  cancel(streamId: StreamId, watchId: WatchId, cancelReason: string): void {
+    const watcher = this.#streams.get(streamId)?.watchers.get(watchId);
     if (watcher === undefined) return;
+    const { stream } = watcher;
     reached("watch/cancelled-while-behind", watcher.state === "behind");
     reached("watch/cancelled-after-compaction", watcher.state === "gone");
     stream.watchers.delete(watchId);
     this.#watchCount -= 1;
     this.#detach(watcher);
-    this.#replies.answer(stream, { headerRevision: this.#revision, watchId, canceled: true });
+    this.#replies.answer(stream, { headerRevision: this.#revision, watchId, canceled: true, cancelReason });
     this.#maybeReportProgress(stream);
   }
 

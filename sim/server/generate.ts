@@ -170,6 +170,18 @@ function* manyWatches(choose: ServerChoices): Steps {
   yield callOf(operations.put(choose), sender);
 }
 
+/** A user watches all keys with the role root, and may lose that right before the next write. */
+function* lostRight(choose: ServerChoices): Steps {
+  const [user, member] = [choose.user(), choose.anyMember()];
+  const root = (): Sender => choose.sender(100);
+  yield callOf({ op: "auth", change: "grantRole", user, role: "root" }, root());
+  yield callOf(operations.login(choose, user), { member });
+  yield { step: "watch", ...allKeys, member, user, token: choose.percent(70) ? "simple" : "signed" };
+  const revocation = { op: "auth", change: "revokeRole", user, role: "root" } as const;
+  yield callOf(choose.percent(50) ? revocation : operations.userChange(choose, user), root());
+  yield callOf(operations.put(choose), root());
+}
+
 /** Uses a token at once, at a member that may not have applied its login. */
 function* freshToken(choose: ServerChoices, other: () => Steps): Steps {
   const [user, member] = [choose.user(), choose.anyMember()];
@@ -271,7 +283,7 @@ const features: readonly Feature<ServerChoices, ServerStep>[] = [
     percent: 35, isDeep: true, first: callsOf(store.enableAuthentication),
     actions: [
       [3, byOperator(operations.userChange)], [2, byClient(operations.query)], [1, byClient((choose) => operations.login(choose))],
-      [2, freshToken], [1, callsOf(store.sharedLease)], [1, byClient(operations.sparseTxn)],
+      [2, freshToken], [1, lostRight], [1, callsOf(store.sharedLease)], [1, byClient(operations.sparseTxn)],
     ],
   },
   { percent: 12, actions: [[2, byOperator(operations.alarmChange)], [1, byClient(listAlarms)]] },

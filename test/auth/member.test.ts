@@ -441,15 +441,75 @@ describe("streams", () => {
     expect(reasons(cluster, authenticated(cluster, cluster.leader, "u"))).toEqual([[true, watchIdOf(0n), ""]]);
   });
 
-  test("keep an existing watch after its permission was revoked", () => {
+  const asMember: Credential = { type: "member" };
+  const lostRight = { canceled: true, cancelReason: expect.stringMatching(/PermissionDenied .* permission denied$/) };
+  const oneEvent = { canceled: false, events: [expect.anything()] };
+
+  /** Watches the keys, and returns a function that gives the replies after the confirmations. */
+  function watching(cluster: TestCluster, each: TestMember, credential: Credential | undefined, keys = ["k"]) {
+    const { id, stream } = cluster.openStream(each, "watch", false, credential);
+    for (const key of keys) cluster.send(each, id, watchFrom(key));
+    return () => stream.replies.slice(keys.length);
+  }
+
+  test.each<Request>([
+    { type: "roleDelete", role: "u" },
+    { type: "roleRevokePermission", role: "u", ...keyRange("k") },
+    { type: "userRevokeRole", name: "u", role: "u" },
+    { type: "userDelete", name: "u" },
+    { type: "userChangePassword", name: "u", password: "other" },
+  ])("cancel a watch at $type, before the next event", (change) => {
     const cluster = authCluster({ u: [permission("read", "k")] });
     const token = authenticated(cluster, cluster.leader, "u");
-    const { id, stream } = cluster.openStream(cluster.leader, "watch", false, token);
-    cluster.send(cluster.leader, id, watchFrom("k"));
-    cluster.call(cluster.leader, { type: "roleDelete", role: "u" }, { type: "member" });
-    cluster.call(cluster.leader, putOf("k", "v"), { type: "member" });
-    expect(stream.replies.length).toBe(2);
-    expect(stream.ended).toBeUndefined();
+    const watches = cluster.members.map((each) => watching(cluster, each, token));
+    for (const request of [putOf("k", "before"), change, putOf("k", "after")])
+      cluster.call(cluster.leader, request, asMember);
+    cluster.pass(300);
+    for (const replies of watches) expect(replies()).toMatchObject([oneEvent, lostRight]);
+  });
+
+  test("keep the watches that are still allowed, even with an expired token", () => {
+    const cluster = authCluster({ u: [permission("read", "k"), permission("read", "l")] }, 1, { tokenTtlSeconds: 1 });
+    const replies = watching(cluster, cluster.leader, authenticated(cluster, cluster.leader, "u"), ["k", "l"]);
+    cluster.pass(3_000);
+    cluster.call(cluster.leader, { type: "roleRevokePermission", role: "u", ...keyRange("k") }, asMember);
+    for (const key of "kl") cluster.call(cluster.leader, putOf(key), asMember);
+    expect(replies()).toMatchObject([
+      { ...lostRight, watchId: 0n },
+      { ...oneEvent, watchId: 1n },
+    ]);
+  });
+
+  test("cancel an anonymous watch when authentication is enabled, and keep that of a certificate", () => {
+    const cluster = authCluster({ u: [permission("read", "k")] });
+    cluster.call(cluster.leader, { type: "authDisable" }, asMember);
+    const anonymous = watching(cluster, cluster.leader, undefined);
+    const certified = watching(cluster, cluster.leader, { type: "certificate", user: "u" });
+    for (const request of [{ type: "authEnable" } as const, putOf("k")])
+      cluster.call(cluster.leader, request, asMember);
+    expect([anonymous(), certified()]).toMatchObject([[lostRight], [oneEvent]]);
+  });
+
+  test("cancel a watch whose user was replaced within a snapshot", () => {
+    const cluster = authCluster({ u: [permission("read", "k")] }, 3, {
+      snapshotEntries: 5,
+      snapshotCatchUpEntries: 0,
+      catchUpBytesMax: 0,
+    });
+    const follower = cluster.followers[0] as TestMember;
+    const replies = watching(cluster, follower, authenticated(cluster, follower, "u"));
+    follower.isCutOff = true;
+    const requests: Request[] = [
+      { type: "userDelete", name: "u" },
+      { type: "userAdd", name: "u", password: "other", noPassword: false },
+      { type: "userGrantRole", name: "u", role: "u" },
+      ...Array.from({ length: 20 }, () => putOf("k")),
+    ];
+    for (const request of requests) cluster.call(cluster.leader, request, asMember);
+    follower.isCutOff = false;
+    cluster.pass(3_000);
+    expect(follower.running.counts.snapshotsReceived.size).toBe(1);
+    expect(replies()).toMatchObject([lostRight]);
   });
 
   test("end when a keep-alive lacks permission", () => {

@@ -11,7 +11,7 @@ import { refusalOfKeepAlive, refusalOfWatch } from "../../auth/access.ts";
 import type { Identity } from "../../auth/identity.ts";
 import type { MemberConfig } from "../../config.ts";
 import { reached } from "../../coverage/reached.ts";
-import { type RefusalName, type RpcCode, refusals } from "../../errors.ts";
+import type { RefusalName } from "../../errors.ts";
 import type { StreamId } from "../../ids.ts";
 import type { Input } from "../../input.ts";
 import type { Raft } from "../../raft/raft.ts";
@@ -20,8 +20,10 @@ import type { WatchHub, WatchRequest } from "../../watch/hub.ts";
 import type { Outbox } from "../outbox.ts";
 import type { Reads } from "../reads.ts";
 import type { Authenticator } from "./authentication.ts";
+import { reasonOf } from "./cancel-reason.ts";
 import type { LeaseCalls } from "./lease-calls.ts";
 import type { Streams } from "./streams.ts";
+import type { WatchRights } from "./watch-rights.ts";
 
 type StreamOpened = Extract<Input, { readonly type: "streamOpened" }>;
 
@@ -31,6 +33,7 @@ interface StreamRequestHandlerOptions {
   readonly reads: Reads;
   readonly machine: StateMachine;
   readonly hub: WatchHub;
+  readonly watchRights: WatchRights;
   readonly leaseCalls: LeaseCalls;
   readonly streams: Streams;
   readonly outbox: Outbox;
@@ -63,6 +66,7 @@ export class StreamRequestHandler {
     const kind = this.#streams.close(streamId);
     if (kind === "watch") this.#options.hub.close(streamId);
     else if (kind === "leaseKeepAlive") this.#options.leaseCalls.closeStream(streamId);
+    this.#options.watchRights.closed(streamId);
     this.#waiting.delete(streamId);
   }
 
@@ -97,6 +101,8 @@ export class StreamRequestHandler {
     else if (caller.type === "refused") this.#refuse(streamId, request, caller.refusal);
     else if (caller.type === "known") {
       const refusal = this.#refusalOf(request, caller.identity);
+      if (refusal === undefined && request.type === "watchCreate")
+        this.#options.watchRights.accepted(streamId, caller.identity);
       if (refusal === undefined) this.#forward(streamId, request, nowMs);
       else this.#refuse(streamId, request, refusal);
     } else {
@@ -153,15 +159,3 @@ export class StreamRequestHandler {
     this.#options.outbox.endStream(streamId, refusal);
   }
 }
-
-/** Formats a refusal as Go prints a gRPC status. */
-function reasonOf(refusal: RefusalName): string {
-  const { code, text } = refusals[refusal];
-  return `rpc error: code = ${goCodeNames[code] ?? "Unknown"} desc = ${text}`;
-}
-
-const goCodeNames: { readonly [Code in RpcCode]?: string } = {
-  PERMISSION_DENIED: "PermissionDenied",
-  UNAUTHENTICATED: "Unauthenticated",
-  INVALID_ARGUMENT: "InvalidArgument",
-};

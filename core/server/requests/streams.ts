@@ -39,6 +39,11 @@ export class Streams {
     return stream?.kind;
   }
 
+  /** In the order in which they were opened. */
+  get ids(): Iterable<StreamId> {
+    return this.#open.keys();
+  }
+
   kindOf(streamId: StreamId): StreamKind | undefined {
     return this.#open.get(streamId)?.kind;
   }

@@ -4,11 +4,12 @@
  */
 import { type RefusalName, refusals, type StreamReply, textOfBytes, type WatchReply } from "../../../core/index.ts";
 import { isInside, type KvChange, mayBeCompactedAway } from "../../../scenarios/model/kv.ts";
+import { refusalOfAccess } from "../../store/model/access.ts";
 import { LeaseGrant } from "../../store/model/lease-grant.ts";
 import { show } from "../../store/rules/expect.ts";
 import type { FollowedLog } from "../followed-log.ts";
 import type { WatchStep } from "../plan.ts";
-import type { Exchange } from "./exchange.ts";
+import type { Exchange, Login } from "./exchange.ts";
 import { fail } from "./failure.ts";
 import type { LeasePromises } from "./lease-promises.ts";
 import { mayRefuse } from "./refusals.ts";
@@ -59,6 +60,8 @@ export class WatchStream implements Stream {
   #startRevision: number;
   #received = 0;
   #isActive = false;
+  /** The indexes at which the member may have created the watch. */
+  #createdAt: readonly number[] = [];
 
   constructor(
     exchange: Exchange,
@@ -72,9 +75,9 @@ export class WatchStream implements Stream {
     this.#startRevision = startRevision;
   }
 
-  /** True while the member still owes events. */
+  /** True while the member still owes events, or the end of the watch. */
   get isBehind(): boolean {
-    return this.#isActive && this.#received < this.#changes().length;
+    return this.#isActive && (this.#received < this.#changes().length || this.#lossIndex() !== undefined);
   }
 
   check(reply: StreamReply): void {
@@ -82,6 +85,7 @@ export class WatchStream implements Stream {
     if (reply.type !== "watch" || reply.created !== this.isWaiting)
       fail(name, "wrong-reply", `a watch gets ${show(reply)} as its ${this.isWaiting ? "first" : "next"} reply`);
     if (reply.created) this.#checkCreation(reply);
+    else if (!this.#isActive) fail(name, "wrong-reply", `a watch gets ${show(reply)} after its end`);
     const changes = this.#changes();
     for (const { type, keyValue } of reply.events) {
       const actual = `${type} ${textOfBytes(keyValue.key)} at ${keyValue.modRevision}`;
@@ -94,9 +98,16 @@ export class WatchStream implements Stream {
         change = changes[this.#received++];
       const expected = change && changeText(change);
       if (actual !== expected) fail(name, "wrong-event", `a watch gets ${show(actual)} instead of ${show(expected)}`);
+      const lostAt = this.#lossIndex();
+      if (lostAt !== undefined && keyValue.modRevision > this.#log.stateAt(lostAt).kv.revision)
+        fail(name, "wrong-event", `a watch gets ${show(actual)}, although entry ${lostAt} has ended its right`);
     }
     if (!reply.canceled || reply.created) return;
     this.#isActive = false;
+    if (reply.cancelReason.endsWith(refusals.permissionDenied.text)) {
+      if (this.#mayHaveLostRight()) return;
+      fail(name, "wrong-reply", "it cancels a watch whose user has the right to it");
+    }
     if (reply.compactRevision === 0 || reply.compactRevision > this.#log.lastState.kv.compactRevision)
       fail(name, "wrong-reply", `it cancels a watch without a compaction: ${show(reply)}`);
   }
@@ -109,6 +120,7 @@ export class WatchStream implements Stream {
     const { exchange } = this;
     this.isWaiting = false;
     this.#isActive = !canceled;
+    this.#createdAt = exchange.indexes();
     this.#startRevision ||= header.revision + 1;
     const accesses = exchange.indexes().map((index) => exchange.accessAt(index, { op: "range", ...this.#keys }));
     const named = [...accesses, "invalidAuthToken", "tooManyRequests"] as const;
@@ -117,6 +129,52 @@ export class WatchStream implements Stream {
     );
     if (canceled) checkRefusal(this, this.#log, refusal === "allowed" ? undefined : refusal, accesses);
     else checkAllowed(exchange, accesses);
+  }
+
+  /**
+   * The index of the entry that has ended the right of the watch. A snapshot can skip a loss that is repaired later, so
+   * for a member that has received one, only a loss that lasts up to its applied index counts.
+   */
+  #lossIndex(): number | undefined {
+    const { member } = this.exchange.host;
+    const indexes = this.#indexesFrom(this.#createdAt.at(-1) ?? 0);
+    const lastRight = indexes.findLast((index) => this.#hasRightAt(index)) ?? -1;
+    const mayHaveSkipped =
+      member !== undefined && (member.counts.snapshotsReceived.size > 0 || member.counts.isInstalling);
+    return indexes.find((index) => (!mayHaveSkipped || index > lastRight) && !this.#hasRightAt(index));
+  }
+
+  #mayHaveLostRight(): boolean {
+    return this.#indexesFrom(this.#createdAt[0] ?? 0).some((index) => !this.#hasRightAt(index, { isCertain: true }));
+  }
+
+  #indexesFrom(first: number): number[] {
+    const last = Math.min(this.#log.lastIndex, this.exchange.host.member?.appliedIndex ?? 0);
+    return Array.from({ length: last - first + 1 }, (_, offset) => first + offset);
+  }
+
+  /**
+   * The age of a token does not matter, but its password does.
+   *
+   * @param isCertain false for a token that the member has not checked at the creation, because it may not know it
+   */
+  #hasRightAt(index: number, { isCertain = false } = {}): boolean {
+    const state = this.#log.stateAt(index);
+    if (!state.auth.enabled) return true;
+    const { credential, login } = this.exchange.presented;
+    const name = credential !== undefined && "user" in credential ? credential.user : login?.user;
+    if (name === undefined || (login !== undefined && this.#endsPassword(login, index))) return false;
+    const isUnchecked = login !== undefined && this.#createdAt.some((at) => !this.#log.stateAt(at).auth.enabled);
+    if (isCertain && isUnchecked) return false;
+    const caller = { type: "user", name, authRevision: state.auth.revision } as const;
+    return refusalOfAccess(state, caller, { op: "range", ...this.#keys }) === undefined;
+  }
+
+  #endsPassword(login: Login, index: number): boolean {
+    return this.#log.entries.some(({ index: at, command, outcome }) => {
+      if (at <= login.index || at > index || command.op !== "auth" || outcome.refusal !== undefined) return false;
+      return (command.change === "changePassword" || command.change === "deleteUser") && command.user === login.user;
+    });
   }
 
   #changes() {
