@@ -145,9 +145,25 @@ function readSources(
   return { given: file.given, warnings: [`${note}${ignored}`, ...file.warnings] };
 }
 
+/** For etcd, 0 selects the default of these flags, so a generated configuration often has it. */
+const defaultAtZero: ReadonlySet<FlagName> = new Set([
+  "auth-token-ttl",
+  "backend-batch-interval",
+  "compaction-batch-limit",
+  "max-concurrent-streams",
+  "snapshot-count",
+  "watch-progress-notify-interval",
+  // etcd then makes no check. Here the same check also sets the cluster version.
+  "downgrade-check-time",
+]);
+const isZero = (value: string): boolean => Number(value) === 0 || durationMs(value) === 0;
+
 function interpret(given: Given): MemberFlags {
   refuseFixed(given);
-  const text = (name: FlagName): string => given.get(name) ?? flagTable[name].standard;
+  const text = (name: FlagName): string => {
+    const value = given.get(name);
+    return value === undefined || (defaultAtZero.has(name) && isZero(value)) ? flagTable[name].standard : value;
+  };
   const whole = (name: FlagName): number => Number(text(name));
   const duration = (name: FlagName, standardMs: number): number =>
     Math.round(text(name) === "" ? standardMs : (durationMs(text(name)) ?? standardMs));
@@ -207,6 +223,7 @@ function interpret(given: Given): MemberFlags {
   if (!isLogLevel(logLevel)) return refuse(`unrecognized level: "${logLevel}"`);
   checkOldStore(text("v2-deprecation"));
   checkFreelist(text("backend-bbolt-freelist-type"));
+  const keepaliveTimeoutMs = duration("grpc-keepalive-timeout", 20_000);
   const logOutputs = listOf(text("log-outputs"));
   return {
     name,
@@ -233,8 +250,8 @@ function interpret(given: Given): MemberFlags {
     backendCommitWrites: whole("backend-batch-limit") > 0 ? whole("backend-batch-limit") : 4_000,
     bootDefragmentBytes: whole("bootstrap-defrag-threshold-megabytes") * 1024 * 1024,
     concurrentCallsMax: whole("max-concurrent-streams"),
-    keepaliveIntervalMs: duration("grpc-keepalive-interval", 7_200_000),
-    keepaliveTimeoutMs: duration("grpc-keepalive-timeout", 20_000),
+    keepaliveIntervalMs: keepaliveTimeoutMs > 0 ? duration("grpc-keepalive-interval", 7_200_000) : 0,
+    keepaliveTimeoutMs,
     keepaliveLeastMs: duration("grpc-keepalive-min-time", 5_000) || grpcLeastMs,
     peerTimeouts: {
       readMs: Math.max(peerTimeoutLeastMs, duration("raft-read-timeout", peerTimeoutLeastMs)),

@@ -6,6 +6,8 @@
 
 /** Every integer with this many digits fits into a JavaScript number. */
 const safeDigits = 15;
+/** The readers of a value are recursive. The deepest transaction that the protobuf library decodes has about 150 levels. */
+const depthMax = 200;
 
 export class JsonValues {
   readonly #bytesMax: number;
@@ -64,6 +66,8 @@ export class JsonValues {
       else if (this.#depth === 0 && letter !== " " && letter !== "\n" && letter !== "\r" && letter !== "\t") {
         throw new SyntaxError(`invalid character '${letter}' looking for beginning of value`);
       }
+      if (this.#depth > depthMax)
+        throw new SyntaxError(`the body is nested more than ${depthMax} levels deep; use fewer nested transactions`);
       if (this.#depth < 0) throw new SyntaxError(`invalid character '${letter}' looking for beginning of value`);
       if (this.#depth === 0 && (letter === "}" || letter === "]")) {
         this.#text = text.slice(at + 1);
