@@ -8,6 +8,7 @@ import type { Environment } from "./flags/flag-sources.ts";
 import { readFlags } from "./flags/flags.ts";
 import { type MemberSetup, RunningMember } from "./lifecycle.ts";
 import { type Log, openLog } from "./log/log.ts";
+import { shownArguments, withoutUrlPasswords } from "./log/redaction.ts";
 import { BackendError, DivergedError, LogError, StartError } from "./start-error.ts";
 import { tuneV8 } from "./v8-tuning.ts";
 import { etcdVersion } from "./version.ts";
@@ -29,7 +30,7 @@ export async function serve(
   const read = readFlags(argv, process.env as Environment, versionLines);
   if (read.kind === "print") {
     process.stdout.write(read.stdout);
-    process.stderr.write(read.stderr);
+    process.stderr.write(withoutUrlPasswords(read.stderr));
     return read.exitCode;
   }
   if (read.kind === "refuse") {
@@ -47,7 +48,7 @@ export async function serve(
   }
   reportUnexpectedErrors(log);
   for (const warning of read.warnings) log.warn(warning);
-  log.info("Running: ", { args: ["etcd", ...argv] });
+  log.info("Running: ", { args: ["etcd", ...shownArguments(argv)] });
   try {
     return await endOf(await start({ flags: read.flags, log, environment: process.env, onLoaded: tuneV8 }));
   } catch (error) {

@@ -6,6 +6,7 @@ import type { OpenedDirectory } from "./bootstrap/data-directory.ts";
 import { type CallBridge, type CallStatus, statusOf } from "./calls/call-bridge.ts";
 import type { CallTarget } from "./calls/call-router.ts";
 import type { MemberFlags } from "./flags/flags.ts";
+import { urlParts } from "./flags/urls.ts";
 import { GrpcTransport } from "./grpc/transport.ts";
 import { Profiles } from "./http/debug-pprof.ts";
 import { variablesOf } from "./http/debug-vars.ts";
@@ -57,14 +58,11 @@ export function createServers(options: ServersOptions): {
   const isAuthEnabled = (): boolean => member.refusalOfOperator(undefined, options.nowMs()) !== undefined;
   const routes = new OptionalRoutes({
     ...{ member, log, callBridge: options.callBridge, backend: directory.backend, traffic: options.network.traffic },
-    ...{
-      apiV2: flags.apiV2,
-      config: flags.config,
-      corsOrigins: flags.corsOrigins,
-      quotaBytes: flags.config.quotaBytes,
-    },
+    ...{ apiV2: flags.apiV2, config: flags.config, quotaBytes: flags.config.quotaBytes },
     callers: new HttpCallers({ target, isAuthEnabled, certificateUsers: flags.clientTls.clientCertAuth }),
   });
+  const advertised = [...flags.advertiseClientUrls, ...flags.advertisePeerUrls].map((url) => urlParts(url).host);
+  const pages = { corsOrigins: flags.corsOrigins, ownHosts: [...advertised, ...flags.hostWhitelist] };
   const listeners = new Listeners({
     flags,
     tlsBySide: options.tlsBySide,
@@ -72,6 +70,7 @@ export function createServers(options: ServersOptions): {
     log,
     peers: options.network,
     peerHttp: peerHttp({
+      pages,
       clusterVersion: () => member.clusterVersion,
       clusterIdHex: hexOf(directory.identity.clusterId),
       members: () => member.members,
@@ -87,11 +86,11 @@ export function createServers(options: ServersOptions): {
       variables: () => variablesOf(member),
       profiles: flags.profiles ? new Profiles() : undefined,
       hostWhitelist: flags.hostWhitelist,
-      corsOrigins: flags.corsOrigins,
+      pages,
       serveOther: (url, request, response) => routes.serve(url, request, response),
       certificatesMatter: () => flags.clientTls.clientCertAuth && isAuthEnabled(),
     }),
-    metricsHttp: metricsHttp(probes),
+    metricsHttp: metricsHttp({ ...probes, pages }),
   });
   return { grpc, listeners, routes };
 }

@@ -3,6 +3,7 @@
  * meaning.
  */
 import { unreachable } from "../../../core/index.ts";
+import { shownValue } from "../log/redaction.ts";
 import { durationMs } from "./durations.ts";
 import { FlagError, misuse, refuse } from "./flag-error.ts";
 import { helpText, usageText } from "./flag-help.ts";
@@ -109,12 +110,13 @@ export function readEnvironment(given: Given, environment: Environment): string[
     const name = known.get(variable);
     if (name === undefined) {
       const today = todaysFlags(variable.slice("ETCD_".length).toLowerCase().replaceAll("_", "-"), value);
-      warnings.push(`unrecognized environment variable: ${variable}=${value}${today ? `; use: ${today}` : ""}`);
+      // The value may be a secret of another program, as in ETCD_ROOT_PASSWORD.
+      warnings.push(`unrecognized environment variable: ${variable}${today ? `; use: ${today}` : ""}`);
       continue;
     }
     if (given.has(name)) {
       refuse(
-        `conflicting environment variable is shadowed by corresponding command-line flag (either unset environment variable or disable flag)): ${variable}=${value}`,
+        `conflicting environment variable is shadowed by corresponding command-line flag (either unset environment variable or disable flag)): ${variable}=${shownValue(name, value)}`,
       );
     }
     const problem = formProblem(name, value);

@@ -89,7 +89,11 @@ export const flagTable = {
     "Minimum interval between keep-alive pings of a client with open calls. A client that pings more often is disconnected. 0: 5m.",
   ),
   "grpc-keepalive-interval": used("duration", "2h", "Idle time after which the member pings a client. 0: never."),
-  "grpc-keepalive-timeout": used("duration", "20s", "Time after which an unanswered ping closes the connection."),
+  "grpc-keepalive-timeout": used(
+    "duration",
+    "20s",
+    "Time after which an unanswered ping closes the connection. 0: no pings.",
+  ),
   "socket-reuse-port": ignored(
     "switch",
     "false",
@@ -274,8 +278,12 @@ export const flagTable = {
   "cipher-suites": used("list", "", "Cipher suites of TLS 1.2 by their IANA names. Empty: Node's default."),
   "tls-min-version": used("text", "TLS1.2", "TLS1.2 or TLS1.3."),
   "tls-max-version": used("text", "", "TLS1.2 or TLS1.3. Empty: the newest version."),
-  cors: used("list", "*", "Web origins that may read HTTP responses. *: all."),
-  "host-whitelist": used("list", "*", "Host names that HTTP clients without TLS may use. *: all."),
+  cors: used("list", "", "Origins of the web pages that may use this member, such as https://ui.example. *: all."),
+  "host-whitelist": used(
+    "list",
+    "*",
+    "Host names that HTTP clients without TLS may use. *: all, but a browser only an advertised one.",
+  ),
   "auth-token": used(
     "text",
     "simple",

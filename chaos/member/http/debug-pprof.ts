@@ -6,6 +6,7 @@
 import type { ServerResponse } from "node:http";
 import { Session } from "node:inspector/promises";
 import { messageOf } from "../../../core/text.ts";
+import { shownArguments } from "../log/redaction.ts";
 
 const prefix = "/debug/pprof";
 /** Maximum duration of a profile. */
@@ -32,7 +33,7 @@ export class Profiles {
       response.end(body);
     };
     if (name === "") text(200, index);
-    else if (name === "cmdline") text(200, process.argv.join("\0"));
+    else if (name === "cmdline") text(200, shownArguments(process.argv).join("\0"));
     else if (ofGoAlone.includes(name)) {
       text(501, `${name}: this profile exists only in Go programs; available are profile, heap and cmdline\n`);
     } else if (name === "profile" || name === "heap" || name === "allocs") {

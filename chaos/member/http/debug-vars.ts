@@ -2,6 +2,7 @@
  * Values of /debug/vars, with etcd's names. Statistics of Go's allocator are missing.
  */
 import { hexOf, type Member, type MemberId } from "../../../core/index.ts";
+import { shownArguments } from "../log/redaction.ts";
 import { descriptorLimit } from "../ports/file-descriptors.ts";
 
 export const stateNames = {
@@ -17,7 +18,7 @@ export function variablesOf(member: Pick<Member, "raft" | "appliedIndex">): { re
   const memory = process.memoryUsage();
   const idText = (id: MemberId | undefined): string => (id === undefined ? "0" : hexOf(id));
   return {
-    cmdline: process.argv,
+    cmdline: shownArguments(process.argv),
     file_descriptor_limit: descriptorLimit() ?? 0,
     memstats: { Sys: memory.rss, HeapSys: memory.heapTotal, HeapAlloc: memory.heapUsed },
     "raft.status": {

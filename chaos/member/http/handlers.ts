@@ -17,6 +17,7 @@ import { type JsonGatewayOptions, serveJson } from "./json/gateway.ts";
 import { takesStream } from "./json/routes.ts";
 import { webSocketHandler } from "./json/web-socket.ts";
 import { allowsMethod, sendJson, sendPlain, sendText } from "./responses.ts";
+import { hostNameOf, type WebPolicy } from "./web-pages.ts";
 
 interface VersionSource {
   /** undefined until the cluster has set its version. */
@@ -36,8 +37,7 @@ export interface ClientHttpOptions extends VersionSource {
   readonly serveOther: (url: URL, request: IncomingMessage, response: ServerResponse) => Promise<boolean>;
   /** Host names that clients may use; `*`: all. */
   readonly hostWhitelist: readonly string[];
-  /** Web origins that may read responses; `*`: all. */
-  readonly corsOrigins: readonly string[];
+  readonly pages: WebPolicy;
   /** Whether users are identified by client certificates at the moment. */
   readonly certificatesMatter: () => boolean;
 }
@@ -54,7 +54,6 @@ export function clientHttp(options: ClientHttpOptions): Server {
   };
   const serve: RequestListener = (request, response) => {
     if (!hostAllowed(options.hostWhitelist, request)) return refuseHost(request, response);
-    allowOrigin(options.corsOrigins, request, response);
     if (request.method === "OPTIONS") {
       response.end();
       return;
@@ -76,12 +75,12 @@ export function clientHttp(options: ClientHttpOptions): Server {
       else sendText(response, 500, `${messageOf(error)}\n`);
     });
   };
-  return createHttpServer(serve, { isEndless, takeOver });
+  return createHttpServer(serve, { pages: options.pages, isEndless, takeOver });
 }
 
 /** Serves only metrics and health. */
-export function metricsHttp(options: Pick<ClientHttpOptions, "health" | "metrics">): Server {
-  return createHttpServer((request, response) => {
+export function metricsHttp(options: Pick<ClientHttpOptions, "health" | "metrics" | "pages">): Server {
+  const serve: RequestListener = (request, response) => {
     const url = urlOf(request);
     if (url === undefined) return sendText(response, 400, "400 Bad Request\n");
     answerProbe(options, url, request, response)
@@ -91,7 +90,8 @@ export function metricsHttp(options: Pick<ClientHttpOptions, "health" | "metrics
       .catch((error: unknown) => {
         sendText(response, 500, `${messageOf(error)}\n`);
       });
-  });
+  };
+  return createHttpServer(serve, options);
 }
 
 const noUrl = new URL("http://member/");
@@ -189,14 +189,10 @@ async function answerProbe(
 
 // ---- filters -------------------------------------------------------------------------------------------------
 
-/**
- * Prevents DNS rebinding: without this check, a page of another site could send requests to a port without TLS under
- * its own host name.
- */
+/** Unlike the test of web-pages.ts, the list applies to all clients. */
 function hostAllowed(whitelist: readonly string[], { headers, socket }: IncomingMessage): boolean {
   if (whitelist.length === 0 || whitelist.includes("*") || socket instanceof TLSSocket) return true;
-  const name = (headers.host ?? "").replace(/:\d+$/, "").replace(/^\[|\]$/g, "");
-  return whitelist.includes(name);
+  return whitelist.includes(hostNameOf(headers.host ?? ""));
 }
 
 function refuseHost(request: IncomingMessage, response: ServerResponse): void {
@@ -215,15 +211,6 @@ function losesIdentity({ certificatesMatter }: ClientHttpOptions, { socket }: In
   return socket instanceof TLSSocket && commonNameOf(socket.getPeerCertificate()) !== "" && certificatesMatter();
 }
 
-function allowOrigin(allowed: readonly string[], request: IncomingMessage, response: ServerResponse): void {
-  const { origin } = request.headers;
-  const any = allowed.length === 0 || allowed.includes("*");
-  if (!any && (origin === undefined || !allowed.includes(origin))) return;
-  response.setHeader("access-control-allow-methods", "POST, GET, OPTIONS, PUT, DELETE");
-  response.setHeader("access-control-allow-origin", any ? "*" : (origin ?? ""));
-  response.setHeader("access-control-allow-headers", "accept, content-type, authorization");
-}
-
 // ---- peers ---------------------------------------------------------------------------------------------------
 
 /** Reported to members of etcd itself. */
@@ -232,6 +219,7 @@ const leastClusterVersion = "3.0.0";
 export const initialMembersPath = "/faultline/founders";
 
 export interface PeerHttpOptions extends VersionSource {
+  readonly pages: WebPolicy;
   readonly clusterIdHex: string;
   readonly members: () => readonly MemberRecord[];
   /** The initial members of the cluster, which a joining member needs. */
@@ -241,7 +229,7 @@ export interface PeerHttpOptions extends VersionSource {
 }
 
 export function peerHttp(options: PeerHttpOptions): Server {
-  return createHttpServer((request, response) => {
+  const serve: RequestListener = (request, response) => {
     response.setHeader("x-etcd-cluster-id", options.clusterIdHex);
     switch (urlOf(request)?.pathname) {
       case "/version":
@@ -267,7 +255,8 @@ export function peerHttp(options: PeerHttpOptions): Server {
         }
         return sendText(response, 404, "404 page not found\n");
     }
-  });
+  };
+  return createHttpServer(serve, options);
 }
 
 const versionsOf = (options: VersionSource) => ({

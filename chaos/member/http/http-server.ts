@@ -1,9 +1,10 @@
 /*
- * Creates the HTTP/1.1 servers of a member, with time limits for requests that never end and for idle connections. The
- * servers do not listen themselves: ports/port.ts passes connections on.
+ * Creates the HTTP/1.1 servers of a member, with time limits for requests that never end and for idle connections. All
+ * refuse foreign web pages. The servers do not listen themselves: ports/port.ts passes connections on.
  */
 import { createServer, type IncomingMessage, type RequestListener, type Server, type ServerResponse } from "node:http";
 import type { Duplex } from "node:stream";
+import { guardedFromPages, refusalOfPage, type WebPolicy } from "./web-pages.ts";
 
 export interface HttpLimits {
   /** Time for the headers of a request. */
@@ -35,6 +36,8 @@ export const httpLimits: HttpLimits = {
 export type TakeOver = (request: IncomingMessage, socket: Duplex, head: Buffer) => boolean;
 
 export interface HttpServerOptions {
+  /** Default: no page of another origin, and no host name. */
+  readonly pages?: WebPolicy;
   /** Whether the body of this request may take any time, because it is the client's side of a stream. */
   readonly isEndless?: (request: IncomingMessage) => boolean;
   readonly takeOver?: TakeOver;
@@ -43,7 +46,12 @@ export interface HttpServerOptions {
 
 export function createHttpServer(
   serve: RequestListener,
-  { isEndless = () => false, takeOver, limits = httpLimits }: HttpServerOptions = {},
+  {
+    pages = { corsOrigins: [], ownHosts: [] },
+    isEndless = () => false,
+    takeOver,
+    limits = httpLimits,
+  }: HttpServerOptions = {},
 ): Server {
   const { headersMs, bodyMs, idleMs, headerBytesMax } = limits;
   const options = {
@@ -59,17 +67,19 @@ export function createHttpServer(
   };
   /** The newest response of each connection. Responses are sent in order. */
   const lastResponses = new WeakMap<Duplex, ServerResponse>();
+  const serveGuarded = guardedFromPages(pages, serve);
   const server = createServer(options, (request, response) => {
     if (takeOver !== undefined) lastResponses.set(request.socket, response);
     if (!isEndless(request)) limitBody(request, response, bodyMs);
-    serve(request, response);
+    serveGuarded(request, response);
   });
   if (takeOver !== undefined) {
     server.on("upgrade", (request, socket, head) => {
       const destroy = (): void => void socket.destroy();
       socket.on("error", destroy);
       const decide = (): void => {
-        if (socket.destroyed || (!hasBody(request) && takeOver(request, socket, head))) return;
+        const mayChange = !hasBody(request) && refusalOfPage(pages, request) === undefined;
+        if (socket.destroyed || (mayChange && takeOver(request, socket, head))) return;
         socket.removeListener("error", destroy);
         parseAgain(server, { request, socket, head });
       };

@@ -7,6 +7,7 @@ import pino from "pino";
 import { LineFile } from "./line-file.ts";
 import { LogOutput } from "./log-output.ts";
 import { type LogRotation, RotatingFile } from "./log-rotation.ts";
+import { withoutUrlPasswords } from "./redaction.ts";
 
 export type LogFields = { readonly [field: string]: unknown };
 
@@ -36,7 +37,8 @@ export type LogFormat = "json" | "console";
 /** @throws an error of the system if a file cannot be opened */
 export function openLog(options: LogOptions): Log {
   const level = options.level === "panic" ? "fatal" : options.level;
-  const format = options.format === "console" ? consoleLine : (line: string): string => line;
+  const format =
+    options.format === "console" ? (line: string) => consoleLine(withoutUrlPasswords(line)) : withoutUrlPasswords;
   const streams = options.outputs.map((name) => {
     const isFile = !["default", "stderr", "stdout"].includes(name);
     const { rotation } = options;

@@ -24,7 +24,6 @@ export interface ApiV2Options extends StatsSource {
   /** Answers the calls that the member makes for itself. */
   readonly callBridge: CallTarget;
   readonly config: Pick<MemberConfig, "requestBytesMax" | "requestTimeoutMs">;
-  readonly corsOrigins: readonly string[];
   readonly log: Log;
 }
 
@@ -65,13 +64,12 @@ export class ApiV2 {
 
   /** @returns false if the URL is not a route of this API */
   async serve(url: URL, request: IncomingMessage, response: ServerResponse): Promise<boolean> {
-    const { callers, config, member, corsOrigins } = this.#options;
+    const { callers, config, member } = this.#options;
     const route = this.#routeOf(url);
     if (route === undefined) return false;
     if (!allowsMethod(request, response, route.methods)) return true;
     response.setHeader("X-Etcd-Cluster-Id", hexOf(member.identity.clusterId));
     try {
-      checkOrigin(request, corsOrigins);
       // A form takes up to three bytes for each byte of a value.
       const body = await readBody(request, 3 * config.requestBytesMax);
       await route.serve({ client: await callers.clientOf(request, closeSignal(response)), request, body, response });
@@ -110,15 +108,6 @@ export class ApiV2 {
     ]).get(url.pathname);
     return stats && { methods: ["GET"], serve: ({ response }) => sendJson(response, stats(this.#options)) };
   }
-}
-
-/**
- * Any web page can make a browser post a form, and the browser adds its stored password or certificate. Other methods
- * need the member's consent through CORS.
- */
-function checkOrigin({ method, headers: { origin, host } }: IncomingMessage, allowed: readonly string[]): void {
-  if (method !== "POST" || origin === undefined || origin.endsWith(`://${host}`) || allowed.includes(origin)) return;
-  throw new RouteError(403, `a page of ${origin} may not post to this member; name that origin in --cors`);
 }
 
 const spaceRemedy =

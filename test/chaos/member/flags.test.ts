@@ -66,7 +66,7 @@ describe("sources", () => {
 
   test("an unknown ETCD_ variable causes a warning; those of etcdctl do not", () => {
     const result = read([], { ETCD_WHATEVER: "1", ETCDCTL_API: "3" });
-    expect(result.kind === "start" && result.warnings).toEqual(["unrecognized environment variable: ETCD_WHATEVER=1"]);
+    expect(result.kind === "start" && result.warnings).toEqual(["unrecognized environment variable: ETCD_WHATEVER"]);
   });
 
   test("an unknown flag exits with 2 and names the flag", () => {
@@ -216,6 +216,20 @@ describe("refusals", () => {
     expect(flagsOf(["--cors=a,,b,", "--log-outputs=stderr,"])).toMatchObject({
       corsOrigins: ["a", "b"],
       logOutputs: ["stderr"],
+    });
+  });
+
+  test("0 selects the default where it does in etcd", () => {
+    const names = ["auth-token-ttl", "compaction-batch-limit", "max-concurrent-streams", "snapshot-count"];
+    const durations = ["backend-batch-interval", "watch-progress-notify-interval", "downgrade-check-time"];
+    const flags = flagsOf([...names.map((name) => `--${name}=0`), ...durations.map((name) => `--${name}=0s`)]);
+    expect({ ...flags, explicit: new Set() }).toEqual(flagsOf([]));
+    expect(flagsOf(["--grpc-keepalive-timeout=0"]).keepaliveIntervalMs).toBe(0);
+  });
+
+  test("the error for a variable that a flag shadows hides its password", () => {
+    expect(read(["--discovery-password=a"], { ETCD_DISCOVERY_PASSWORD: "hush" })).toMatchObject({
+      error: expect.stringMatching(/ETCD_DISCOVERY_PASSWORD=xxxxx$/),
     });
   });
 

@@ -4,6 +4,7 @@
 import { createHash } from "node:crypto";
 import { request as httpRequest } from "node:http";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { FloodClient } from "../../kit/flood-client.ts";
 import { type RealCluster, startCluster } from "../../kit/real-members.ts";
 
 const base64 = (text: string): string => Buffer.from(text).toString("base64");
@@ -125,6 +126,24 @@ describe("the HTTP side of a client port", () => {
     expect([status, JSON.parse(text)]).toEqual([501, { code: 12, message: "Method Not Allowed" }]);
     const [streamStatus, streamText] = await get("/v3/watch", { method: "POST", body: "[1" });
     expect([streamStatus, JSON.parse(streamText)]).toMatchObject([400, { error: { code: 3 } }]);
+  });
+
+  test("20,000 nested transactions get a clear refusal, as JSON and as protobuf", async () => {
+    const json = `${'{"success":[{"request_txn":'.repeat(20_000)}{}${"}]}".repeat(20_000)}`;
+    expect(await send("/v3/kv/txn", json)).toMatchObject({
+      status: 400,
+      body: { code: 3, message: "the body is nested more than 200 levels deep; use fewer nested transactions" },
+    });
+    // Each level is a field with the rest as its content: `success` and `request_txn` in turn.
+    const varint = (number: number): number[] =>
+      number < 128 ? [number] : [(number & 127) | 128, ...varint(number >> 7)];
+    const heads: number[][] = [];
+    for (let length = 0; heads.length < 40_000; length += heads.at(-1)?.length ?? 0)
+      heads.push([heads.length % 2 === 0 ? 0x22 : 0x12, ...varint(length)]);
+    const client = new FloodClient(cluster.clientPorts[0] ?? 0);
+    const { text } = await client.unary("/etcdserverpb.KV/Txn", Uint8Array.from(heads.reverse().flat()));
+    client.resetConnection();
+    expect(text).toMatch(/^grpc: error unmarshalling request: .*maximum recursion depth of 100 reached$/);
   });
 
   test("maintenance and cluster answers come as JSON too", async () => {
@@ -281,7 +300,7 @@ describe("the HTTP side of a client port", () => {
     });
   });
 
-  test("hosts outside the list are refused, origins outside it get no permission, OPTIONS is empty", async () => {
+  test("hosts and origins outside their lists are refused, OPTIONS is empty", async () => {
     const raw = (options: { path: string; method?: string; headers: { [name: string]: string } }) =>
       new Promise<{ status: number | undefined; origin: unknown }>((resolve, reject) => {
         const sent = httpRequest({ host: "127.0.0.1", port: cluster.clientPorts[0], ...options }, (response) => {
@@ -296,7 +315,7 @@ describe("the HTTP side of a client port", () => {
     expect(await raw({ path: "/version", headers: { host: "known.example:2379" } })).toMatchObject({ status: 200 });
     const origin = "http://pages.example";
     expect(await raw({ path: "/version", headers: { origin } })).toEqual({ status: 200, origin });
-    expect(await raw({ path: "/version", headers: { origin: "http://other.example" } })).toEqual({ status: 200 });
+    expect(await raw({ path: "/version", headers: { origin: "http://other.example" } })).toEqual({ status: 403 });
     expect(await raw({ path: "/v3/kv/put", method: "OPTIONS", headers: { origin } })).toEqual({ status: 200, origin });
   });
 });

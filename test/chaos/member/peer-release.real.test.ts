@@ -111,6 +111,7 @@ describe("a member", () => {
   test("of etcd itself that connects gets a response that its log explains", async () => {
     const asked: (string | undefined)[] = [];
     const server = peerHttp({
+      pages: { corsOrigins: [], ownHosts: [] },
       clusterVersion: () => "3.6.0",
       clusterIdHex: "7",
       members: () => [],

@@ -38,7 +38,8 @@ const ofPages: readonly Row[] = [
   ["GET /", 200, /<form/, { headers: browser }],
   ["GET /?prefix=a%26b", 200, /value="a&(amp|#38);b"/, { headers: browser }],
   ["GET /debug//vars?a=1", 307, /href="\/debug\/vars\?a=1"/],
-  ["OPTIONS /version", 200, /^$/, { headers: { origin: "http://page.test" } }],
+  ["OPTIONS /version", 200, /^$/],
+  ["POST /v3/kv/range", 403, /--cors/, range({ origin: "http://page.test" })],
   [
     "POST /v3alpha/kv/range",
     404,
