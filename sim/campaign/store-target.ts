@@ -5,6 +5,8 @@
 
 import { realpathSync } from "node:fs";
 import { isDeepStrictEqual } from "node:util";
+import { startWatchdog } from "../../reports/cpu-limit/cpu-limit.ts";
+import { callUsersCode } from "../../reports/cpu-limit/users-code.ts";
 import { UsageError } from "../../reports/exit-code.ts";
 import { bundleStore } from "../../reports/files/scenario-file/bundle-store.ts";
 import { plannedTargetOf, storePathOf } from "../../reports/files/scenario-file/compile-store.ts";
@@ -66,13 +68,17 @@ async function evaluated(bundled: StoreCode): Promise<Evaluated> {
   const script = new StoreScript(bundled);
   // The first run reports all of these.
   const ignore = (): void => undefined;
+  startWatchdog();
   const sandbox = new ClientSandbox({ seed: 0 }, { onUncaught: ignore, onUnsupported: ignore, onLine: ignore });
   let result: Evaluated | { readonly error: StoreError };
   let install: string | undefined;
   try {
-    const store = script.evaluate();
+    const store = callUsersCode(
+      () => "the file",
+      () => script.evaluate(),
+    );
     install = store.install;
-    const nodes = await prepareNodes(store);
+    const nodes = await prepareNodes(store, (work) => callUsersCode(() => "it", work));
     result = "error" in nodes ? nodes : { facts: factsOf(store), nodes };
   } catch (thrown) {
     result = { error: errorOf("load", thrown) };

@@ -4,6 +4,7 @@
  */
 
 import { faultlineLine, flagsOfMode } from "../../reports/command-line.ts";
+import { cpuNowMs } from "../../reports/cpu-limit/cpu-limit.ts";
 import { repeatLine } from "../../reports/explain/repeat-line.ts";
 import { builtInScenario } from "../../reports/files/scenario-file/built-in.ts";
 import type { CompiledScenario } from "../../reports/files/scenario-file/compile.ts";
@@ -21,7 +22,6 @@ import type { ProgramUse } from "../guest/native/remembered/programs.ts";
 import { guestScope, runOnGuests } from "../guest/scope.ts";
 import type { GuestSubject } from "../guest/servers/subject.ts";
 import { subjectOf } from "../guest/subject-of.ts";
-import { cpuNowMs } from "../guest/world/cpu-limit.ts";
 import type { GuestTarget } from "../guest/world/target.ts";
 import type { OnClock, RunMode, SimulatedRun, TraceOptions } from "../scope.ts";
 import { scopes } from "../scopes.ts";

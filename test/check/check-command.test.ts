@@ -57,7 +57,7 @@ describe("faultline check", () => {
     expect(mismatch).toMatchObject({ code: 2, stderr: expect.stringContaining("line 1: expected") });
   });
 
-  const limits = ["--max-old-space-size=32", "--max-heap-size=224"];
+  const limits = ["--max-old-space-size=32", "--max-old-space-size=96", "--max-heap-size=224"];
   test.each(limits)("a history that does not fit into the heap of %s gives exit code 2 and a remedy", (limit) => {
     const value = JSON.stringify("v".repeat(200));
     const write = (id: number) =>

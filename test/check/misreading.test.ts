@@ -199,3 +199,64 @@ describe("streams and limits", () => {
     });
   });
 });
+
+describe("a damaged line of a log", () => {
+  const start = ["0 :invoke :write 1", "0 :ok :write 1", "1 :invoke :read nil", "1 :ok :read 1", "1 :invoke :read nil"];
+  const checkLines = (...lines: string[]) => check(`${[...start, ...lines].join("\n")}\n`);
+
+  test.each(["1 ok :read 2", "1 :okay :read 2", "1:ok :read 2", "1 :ok", "INFO jepsen.util - 1 ok read 2"])(
+    "%j may be the answer of an open call, so the history is unknown",
+    (line) =>
+      expect(checkLines(line)).toMatchObject({
+        verdict: "unknown",
+        detail: expect.stringMatching(/line 6 .* call in line 5; write it as "1 :ok :read VALUE"/),
+      }),
+  );
+
+  test("is no doubt if the call gets its answer, or if the line is of no open call", () => {
+    expect(checkLines("1 node is down", "1 :ok :read 1").verdict).toBe("holds");
+    expect(checkLines("2 nodes are down", "12:00:01,001 INFO worker 1 is waiting").verdict).toBe("holds");
+  });
+
+  test("does not hide a violation, and a damaged call is refused", () => {
+    expect(checkLines("1 ok :read 1", "2 :invoke :read nil", "2 :ok :read nil").verdict).toBe("violated");
+    expect(() => checkLines("0 invoke :write 2", "0 ok :write 2", "1 :ok :read 2")).toThrow("line 6");
+  });
+});
+
+describe("what an event leaves out is no claim", () => {
+  const write = edn("write | 0");
+  const json = (...events: object[]) => events.map((it) => `${JSON.stringify({ process: 0, ...it })}\n`).join("");
+
+  test.each([
+    `${write}{:process 1 :type :invoke :f :read}\n{:process 1 :type :ok :f :read}\n`,
+    "0 :invoke :write 0\n0 :ok :write 0\n1 :invoke :read\n1 :ok :read\n",
+    json(
+      ...["invoke", "ok"].flatMap((type) => ({ type, f: "write", value: 0 })),
+      ...["invoke", "ok"].flatMap((type) => ({ type, f: "read" })),
+    ),
+  ])("a read without a value proves no lost write: %j", (text) =>
+    expect(check(text)).toMatchObject({
+      verdict: "unknown",
+      detail: expect.stringContaining("1 answered read has no"),
+    }),
+  );
+
+  test("such a read changes no other verdict", () => {
+    const read = "{:process 9 :type :invoke :f :read}\n{:process 9 :type :ok :f :read}\n";
+    expect(check(read + edn("write | 0", "read | nil | 0")).verdict).toBe("holds");
+    expect(check(edn("write | 0", "read | nil | nil") + read).verdict).toBe("violated");
+  });
+
+  test("a call without a key has the key of its answer", () => {
+    const calls = [
+      ["write", "a", 1],
+      ["write", "b", 2],
+      ["read", "a", 1],
+    ].flatMap(([f, key, value]) => [
+      { type: "invoke", f, value },
+      { type: "ok", f, key, value },
+    ]);
+    expect(check(json(...calls)).verdict).toBe("holds");
+  });
+});

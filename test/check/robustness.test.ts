@@ -107,3 +107,28 @@ test("a truncated file and the report of a single client are refused", async () 
   await expect(readHistory(report({ cut: 9, indent: 2 }))).rejects.toThrow("client-1/operations.json is truncated");
   await expect(readHistory(join(report(), "client-2/operations.json"))).rejects.toThrow("give the whole report");
 });
+
+test("a put without IsCreate claims an update only in a report that has this field", async () => {
+  const withFlags = (...flags: (boolean | undefined)[]) =>
+    check(report({ Events: changes.map((change, at) => ({ ...change, IsCreate: flags[at] })) as typeof changes }));
+  expect(await withFlags()).toMatchObject({
+    verdict: "holds",
+    missing: expect.arrayContaining([expect.stringContaining("IsCreate")]),
+  });
+  expect((await withFlags(false)).verdict).toBe("violated");
+  expect((await withFlags(false, false)).verdict).toBe("violated");
+});
+
+test("a missing count or revision of a key is not 0, and a missing key or time is refused", async () => {
+  const read = (Range: object, KVs: object[]) => call(20, { Type: "range", Range }, { Range: { KVs }, Revision: 2 });
+  const checkWith = (record: object) =>
+    check(
+      temporaryFolder({ "client-1/operations.json": [writes[0], record].map((it) => JSON.stringify(it)).join("\n") }),
+    );
+  const found = (Value: string) => [{ Key: "/a", Value: { Value } }];
+  expect((await checkWith(read({ Start: "/a" }, found("1")))).verdict).toBe("holds");
+  expect((await checkWith(read({ Start: "/a" }, found("2")))).verdict).toBe("violated");
+  await expect(checkWith(read({ Start: "/", End: "0", Limit: 1 }, found("1")))).rejects.toThrow('a field "Count"');
+  await expect(checkWith(read({ Key: "/a" }, found("1")))).rejects.toThrow('a field "Start"');
+  await expect(checkWith({ Request: { Key: "/a" }, Responses: [{ Revision: 2 }] })).rejects.toThrow('a field "Time"');
+});

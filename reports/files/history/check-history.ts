@@ -25,7 +25,7 @@ import { type Account, accountOfRun } from "../../../scenarios/findings/account.
 import { tallyOfHistory } from "../../../scenarios/findings/run-tally.ts";
 import { verdictOfRun } from "../../../scenarios/findings/run-verdict.ts";
 import { emptyTally, OutcomeCounter, type Tally } from "../../../scenarios/findings/tally.ts";
-import type { Untested } from "../../../scenarios/findings/untested.ts";
+import { doubtOf, type Untested } from "../../../scenarios/findings/untested.ts";
 import type { HistoryEvent } from "../../../scenarios/history/history.ts";
 import { isTested, simulatesOwnCore, type Tested, testedOf } from "../../../scenarios/history/tested.ts";
 import { checkNames } from "../../../scenarios/plan/checks.ts";
@@ -33,10 +33,11 @@ import { isRecord, oneOfTexts, requireShape, wholeNumber } from "../../../scenar
 import { storeWorkloads, workloadOf } from "../../../scenarios/workload/index.ts";
 import { jsonText } from "../../../scenarios/workload/json.ts";
 import { model as modelWorkload } from "../../../scenarios/workload/model/model.ts";
-import { checkRecorded, type HistoryModel, historyModelShape } from "../../../scenarios/workload/model/recorded.ts";
+import { type HistoryModel, historyModelShape } from "../../../scenarios/workload/model/recorded.ts";
 import { type LevelName, levelNames } from "../../../scenarios/workload/transactions/isolation/levels.ts";
 import { UsageError } from "../../exit-code.ts";
 import { requireHeap } from "./heap.ts";
+import { checkWithinLimits } from "./limited-model.ts";
 import { type History, historyOfText } from "./read-history.ts";
 
 /** Histories of other tools often carry no revisions. Then only a search can decide, which needs more steps. */
@@ -110,6 +111,7 @@ export function checkHistory(input: HistoryInput, options: CheckOptions = {}): H
     ],
     history: contents.type === "events" ? contents.events : [],
     plan: history.plan,
+    untested: contents.damagedLine === undefined ? [] : [doubtOf("a line is no valid event", contents.damagedLine)],
   });
   const first = checks.find((result) => result.verdict === verdict && (verdict === "unknown" || hasEvidence(result)));
   const name = first === undefined || first.name === "linearizable" ? "" : `${first.name}: `;
@@ -218,7 +220,7 @@ function withModel(
       `${name} has no calls of a model; leave out the model, or see the format calls in histories.md`,
     );
   try {
-    const own = resultOfJudgement(modelWorkload.name, checkRecorded(calls, model, steps));
+    const own = resultOfJudgement(modelWorkload.name, checkWithinLimits(name, calls, model, steps));
     return [own, ...results.filter((result) => result.name !== own.name)];
   } catch (cause) {
     throw cause instanceof TypeError ? new UsageError(`${name}: ${cause.message}`, { cause }) : cause;

@@ -11,6 +11,7 @@ import { Settings } from "../../../scenarios/store/settings.ts";
 import { store } from "../../../scenarios/store/store.ts";
 import { readStoreName } from "../../../scenarios/store/store-name.ts";
 import { type HistoryModel, historyModelShape } from "../../../scenarios/workload/model/recorded.ts";
+import { callUsersCode } from "../../cpu-limit/users-code.ts";
 import { UsageError } from "../../exit-code.ts";
 import { compileUsersFile, placeOf, scriptName } from "../scenario-file/compile.ts";
 import { entryName } from "../scenario-file/module-places.ts";
@@ -32,7 +33,10 @@ export async function loadModel(text: string): Promise<HistoryModel> {
     name === "faultline" ? { store, setting: settings.setting } : createRequire(path)(name);
   try {
     const run = compileFunction(compiled.code, ["module", "exports", "require", entryName], { filename: scriptName });
-    run(module, module.exports, require, path);
+    callUsersCode(
+      () => "the file",
+      () => run(module, module.exports, require, path),
+    );
   } catch (cause) {
     throw new UsageError(`${placeOf(compiled, Object(cause).stack ?? "")}: ${cause}`, { cause });
   }

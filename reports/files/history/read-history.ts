@@ -143,7 +143,7 @@ async function readReport(path: string, format: FormatName = "etcd-robustness"):
     parsing(name, { format }, () => feed.end());
     if (records === 0) throw new UsageError(`${name} is empty; copy the whole report again`);
   }
-  return historyOf(path, format, { type: "events", events: report.events() });
+  return historyOf(path, format, report.contents());
 }
 
 const reportFilesIn = (client: string): string[] => filesIn(client, ["operations.json", "watch.json"]);

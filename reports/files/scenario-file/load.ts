@@ -15,6 +15,7 @@ import { type Generate, writtenPlanOf } from "../../../scenarios/authoring/writt
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 import type { Scenario } from "../../../scenarios/plan/scenario.ts";
 import { isRecord } from "../../../scenarios/shape.ts";
+import { callPureUsersCode } from "../../cpu-limit/users-code.ts";
 import { UsageError } from "../../exit-code.ts";
 import { type CompiledScenario, compileScenario, placeOf, scriptName } from "./compile.ts";
 import { forbiddenGlobals } from "./forbidden-globals.ts";
@@ -83,7 +84,7 @@ const tooDeep = `a function calls itself without end, or a value nests far deepe
 
 function withPlace<Result>(compiled: CompiledScenario, prefix: string, body: () => Result): Result {
   try {
-    return body();
+    return callPureUsersCode("the file or one of its functions", body);
   } catch (cause) {
     const { message, stack = "" } = cause instanceof Error ? cause : new Error(String(cause));
     const problem = message.startsWith("Maximum call stack size") ? tooDeep : message;

@@ -117,9 +117,9 @@ const answers = taggedOf("op", "an answer", answerShapes);
 const watchEvents = taggedOf("type", "a watch event", { put: {}, delete: {} });
 const compareResults = taggedOf("result", "a compare", { equal: {}, greater: {}, less: {}, notEqual: {} });
 const compares = taggedOf("target", "a compare", {
-  version: keys,
-  create: keys,
-  mod: keys,
+  version: { ...keys, operand: "number" },
+  create: { ...keys, operand: "number" },
+  mod: { ...keys, operand: "number" },
   value: { ...keys, operand: "string" },
   lease: { ...keys, operand: "decimal string" },
 });

@@ -24,7 +24,7 @@ export interface TimedEvent {
   readonly event: HistoryEvent;
 }
 
-/** Sorts the events, and numbers their times. Calls come before returns of the same time, so that they are concurrent. */
+/** Sorts the events, and numbers their times in place. Calls come before returns of the same time, so that they are concurrent. */
 export function inOwnTimes(meta: HistoryMeta, timed: TimedEvent[]): [HistoryMeta, ...HistoryEvent[]] {
   const rankOf = ({ type }: HistoryEvent): number => (type === "call" ? 0 : 1);
   const ownTimes: number[] = [];
@@ -32,7 +32,8 @@ export function inOwnTimes(meta: HistoryMeta, timed: TimedEvent[]): [HistoryMeta
     .sort((a, b) => a.time - b.time || rankOf(a.event) - rankOf(b.event))
     .map(({ time, event }) => {
       if (time !== ownTimes.at(-1)) ownTimes.push(time);
-      return { ...event, atMs: ownTimes.length - 1 };
+      // A copy of each event would double the memory of the history.
+      return Object.assign(event, { atMs: ownTimes.length - 1 });
     });
   return [{ ...meta, ownTimes }, ...events];
 }

@@ -18,7 +18,9 @@ export function formatNamed(name: string): FormatName | undefined {
 }
 
 export type ParsedHistory =
-  | ({ readonly type: "events"; readonly events: readonly HistoryEvent[] } & Partial<
-      Pick<JepsenHistory, "otherLines" | "openLine">
-    >)
+  | ({
+      readonly type: "events";
+      readonly events: readonly HistoryEvent[];
+      readonly lacks?: readonly string[];
+    } & Partial<Pick<JepsenHistory, "otherLines" | "openLine" | "damagedLine">>)
   | JepsenHistory;

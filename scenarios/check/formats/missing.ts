@@ -15,7 +15,9 @@ const noWatches = "watches: the delivery of events is not checked";
 /** Each text has the form "what: consequence". */
 export function missingIn(parsed: ParsedHistory, format: FormatName): string[] {
   if (format === "calls") return missingLineEnd(parsed.openLine);
-  return parsed.type === "events" ? missingInEvents(parsed.events, format) : missingInJepsen(parsed);
+  return parsed.type === "events"
+    ? [...missingInEvents(parsed.events, format), ...(parsed.lacks ?? [])]
+    : missingInJepsen(parsed);
 }
 
 /** What the checks of these workloads cannot see. */

@@ -119,7 +119,7 @@ export class HistoryParser {
       }
       case "etcd-robustness": {
         const report = new RobustnessReport();
-        this.#contents = () => ({ type: "events", events: report.events() });
+        this.#contents = () => report.contents();
         return report.recordsOf("input");
       }
       default:
@@ -129,13 +129,14 @@ export class HistoryParser {
 
   #jepsen(calls: JepsenCalls, log?: LogEvents): ParsedHistory {
     this.format = "jepsen";
+    const ofLog = log && { otherLines: log.otherLines, openLine: log.openLine, damagedLine: log.damagedLine() };
     if (this.#isForModel) {
       const events = modelEventsOf(calls);
       this.format = "calls";
-      return { type: "events", events, ...(log && { otherLines: log.otherLines, openLine: log.openLine }) };
+      return { type: "events", events, ...ofLog };
     }
     const workload = workloadOf(calls, this.#workload);
-    return { type: "jepsen", calls, workload, otherLines: log?.otherLines ?? 0, openLine: log?.openLine };
+    return { type: "jepsen", calls, workload, otherLines: 0, ...ofLog };
   }
 }
 

@@ -44,7 +44,7 @@ function rangeOf(range: GoStruct): RangeOperation {
   const [rangeEnd, limit, revision] = [range.bytes("End"), range.number("Limit"), range.number("Revision")];
   return {
     op: "range",
-    key: range.bytes("Start"),
+    key: range.requiring("Start").bytes("Start"),
     ...(rangeEnd === "" ? {} : { rangeEnd }),
     ...(limit === 0 ? {} : { limit }),
     ...(revision === 0 ? {} : { revision }),
@@ -62,7 +62,7 @@ function txnOf(txn: GoStruct): KvOperation {
 }
 
 function compareOf(condition: GoStruct): CompareOperation {
-  const [key, version] = [condition.bytes("Key"), condition.number("ExpectedVersion")];
+  const [key, version] = [condition.requiring("Key").bytes("Key"), condition.number("ExpectedVersion")];
   return version > 0
     ? { key, result: "equal", target: "version", operand: version }
     : { key, result: "equal", target: "mod", operand: condition.number("ExpectedRevision") };
@@ -71,9 +71,10 @@ function compareOf(condition: GoStruct): CompareOperation {
 function innerOperationOf(inner: GoStruct): KvOperation {
   const type = inner.bytes("Type");
   if (type === "range-operation") return rangeOf(inner.struct("Range"));
-  if (type === "delete-operation") return { op: "deleteRange", key: inner.struct("Delete").bytes("Key") };
+  if (type === "delete-operation")
+    return { op: "deleteRange", key: inner.struct("Delete").requiring("Key").bytes("Key") };
   if (type !== "put-operation") return inner.refuse("Type", "range-operation, put-operation or delete-operation");
-  const put = inner.struct("Put");
+  const put = inner.struct("Put").requiring("Key");
   const lease = put.decimal("LeaseID");
   return { op: "put", key: put.bytes("Key"), value: valueIn(put), ...(lease === "0" ? {} : { lease }) };
 }
@@ -95,11 +96,14 @@ export function answerOf(operation: Operation, output: GoStruct): OperationAnswe
   return { op: "txn", succeeded, responses: answers.map((answer) => ({ ...answer, revision: unreported })) };
 }
 
-function resultOf({ op }: Operation, result: GoStruct): OperationAnswer {
+function resultOf(operation: Operation, result: GoStruct): OperationAnswer {
+  const { op } = operation;
   if (op === "put") return { op };
   if (op === "deleteRange") return { op, deleted: result.number("Deleted") };
-  const kvs = result.list("KVs").map((kv) => keyValueOf(kv.bytes("Key"), kv));
-  const count = result.number("Count");
+  const kvs = result.list("KVs").map((kv) => keyValueOf(kv.requiring("Key").bytes("Key"), kv));
+  // Without a count, only an answer that its limit has not cut shows the number of keys.
+  if ("limit" in operation && operation.limit === kvs.length) result.requiring("Count");
+  const count = result.has("Count") ? result.number("Count") : kvs.length;
   return { op: "range", kvs, count, more: count > kvs.length };
 }
 
@@ -107,7 +111,7 @@ export const keyValueOf = (key: string, kv: GoStruct): HistoryKeyValue => ({
   key,
   value: valueIn(kv),
   createRevision: unreported,
-  modRevision: kv.number("ModRevision"),
+  modRevision: kv.has("ModRevision") ? kv.number("ModRevision") : unreported,
   version: kv.number("Version") || unreported,
   lease: "",
 });

@@ -9,6 +9,7 @@ import { unreported } from "../../history/operations.ts";
 import { type Fields, type JsonSink, withExactIntegers } from "../../history/text/json-records.ts";
 import { isRecord } from "../../shape.ts";
 import { foreignAnswer, foreignCall, foreignFailure, foreignMeta } from "./foreign.ts";
+import type { ParsedHistory } from "./format.ts";
 import { GoStruct } from "./go-json.ts";
 import { answerOf, keyValueOf, operationOf, valueIn } from "./robustness-operations.ts";
 
@@ -18,6 +19,8 @@ export class RobustnessReport {
   readonly #timed: { readonly ns: number; readonly event: HistoryEvent }[] = [];
   #calls = 0;
   #watches = 0;
+  /** Go may leave out a false value. So only a report that has this field somewhere claims that the other puts are updates. */
+  #hasIsCreate = false;
 
   /** Returns the receiver for the operations and watches of one file. @param file names its watches in evidence */
   recordsOf(file: string): JsonSink {
@@ -29,10 +32,16 @@ export class RobustnessReport {
   }
 
   /** Calls come before other events of the same time, so that they are concurrent. */
-  events(): HistoryEvent[] {
+  contents(): ParsedHistory {
     const rank = (event: HistoryEvent): number => (event.type === "call" ? 0 : 1);
     const sorted = this.#timed.toSorted((a, b) => a.ns - b.ns || rank(a.event) - rank(b.event));
-    return [foreignMeta("etcd", 1), ...sorted.map(({ ns, event }) => ({ ...event, atMs: ns / 1e6 }))];
+    const events = sorted.map(({ ns, event }) => Object.assign(event, { atMs: ns / 1e6 }));
+    const changes = events.flatMap((event) => (event.type === "watchReply" ? event.events : []));
+    const others = changes.filter(({ type, kv }) => type === "put" && kv.createRevision === unreported);
+    if (this.#hasIsCreate) for (const put of others) Object.assign(put, { isUpdate: true });
+    const lacks =
+      this.#hasIsCreate || others.length === 0 ? [] : ["IsCreate in watch events: a put may be a create or an update"];
+    return { type: "events", events: [foreignMeta("etcd", 1), ...events], lacks };
   }
 
   #addOperation(record: GoStruct): void {
@@ -56,6 +65,7 @@ export class RobustnessReport {
   #addWatch(record: GoStruct, member: string): void {
     const request = record.struct("Request");
     const responses = record.list("Responses").filter((response) => response.bytes("Error") === "");
+    for (const response of responses) response.requiring("Time", "Revision");
     const [first] = responses;
     if (first === undefined) return;
     const watch = ++this.#watches;
@@ -74,6 +84,7 @@ export class RobustnessReport {
       progressNotify: request.flag("WithProgressNotify"),
     });
     for (const response of responses) {
+      this.#hasIsCreate ||= response.list("Events").some((event) => event.has("IsCreate"));
       this.#at(response.number("Time"), {
         type: "watchReply",
         watch,
@@ -102,6 +113,7 @@ function rangeOf(request: GoStruct): Pick<WatchOpenEvent, "key" | "rangeEnd"> {
 }
 
 function watchEventOf(event: GoStruct): HistoryWatchEvent {
+  event.requiring("Key", "Revision");
   const [type, key, modRevision] = [event.bytes("Type"), event.bytes("Key"), event.number("Revision")];
   if (type !== "put-operation" && type !== "delete-operation")
     event.refuse("Type", "put-operation or delete-operation");
@@ -109,7 +121,6 @@ function watchEventOf(event: GoStruct): HistoryWatchEvent {
   return {
     type: type === "put-operation" ? "put" : "delete",
     kv: { key, value: valueIn(event), createRevision, modRevision, version: unreported, lease: "" },
-    ...(type === "put-operation" && !event.flag("IsCreate") ? { isUpdate: true } : {}),
     ...(event.has("PrevValue") ? { prevKv: keyValueOf(key, event.struct("PrevValue")) } : {}),
   };
 }

@@ -22,6 +22,8 @@ export interface JepsenEvent {
   /** The field `:key`; nil if there is none. */
   readonly key: EdnValue;
   readonly value: EdnValue;
+  /** The event has no value at all, so `value` is nil. */
+  readonly lacksValue: boolean;
   readonly timeNs: number | undefined;
   /** The field `:final?`, which marks the reads at the end of a test. */
   readonly isFinal: boolean;
@@ -77,6 +79,8 @@ export class JepsenCalls {
   lacksProcesses = false;
   /** The calls that have `:final? true`. */
   readonly finals = new Set<number>();
+  /** The calls whose answer has no value at all. */
+  readonly withoutValue: number[] = [];
   /** The last event of the nemesis, until its result follows. */
   #nemesisCall: Pick<JepsenEvent, "f" | "process"> | undefined;
   readonly #nemesisNames: readonly EdnValue[];
@@ -122,6 +126,8 @@ export class JepsenCalls {
     } else if (open >= 0 && this.f(open) === f) {
       const row = open * rowLength;
       this.#rows[row + column.answer] = event.value;
+      if (event.lacksValue && type === "ok") this.withoutValue.push(open);
+      if (this.key(open) === nil) this.#rows[row + column.key] = event.key;
       this.#rows[row + column.outcome] = outcomes.indexOf(type);
       this.#rows[row + column.ret] = position;
       this.#rows[row + retMsColumn] = this.#msOf(event);
@@ -150,6 +156,25 @@ export class JepsenCalls {
   call = (index: number): number => this.#cell(index, column.call);
   /** The position of the return; `never` unless the outcome is "ok". */
   ret = (index: number): number => (this.outcome(index) === "ok" ? this.#cell(index, column.ret) : never);
+
+  /** The call of that process that has no return yet. */
+  openCallOf(process: EdnValue): number | undefined {
+    const open = this.#open.get(process) ?? -1;
+    return open < 0 ? undefined : open;
+  }
+
+  /** During the work, these answered calls have an unknown outcome. */
+  whileUnanswered<Result>(indexes: readonly number[], work: () => Result): Result {
+    const set = (outcome: Outcome): void => {
+      for (const index of indexes) this.#rows[index * rowLength + column.outcome] = outcomes.indexOf(outcome);
+    };
+    set("info");
+    try {
+      return work();
+    } finally {
+      set("ok");
+    }
+  }
 
   /** The value that a write stores. A client may fill it in only when it returns. */
   written(index: number): EdnValue {

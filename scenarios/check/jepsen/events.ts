@@ -2,6 +2,7 @@
  * Reads the events of a Jepsen history in its three spellings: EDN maps (history.edn), JSON objects (history.json), and
  * lines "process :type :operation value" (history.txt, jepsen.log).
  */
+import { counted } from "../../../core/text.ts";
 import { EdnReader, endOfText } from "../../history/text/edn-reader.ts";
 import { type EdnValue, nil } from "../../history/text/edn-values.ts";
 import { type Fields, type JsonSink, withExactIntegers } from "../../history/text/json-records.ts";
@@ -44,6 +45,7 @@ export function jsonEvents(calls: Pick<JepsenCalls, "values" | "add">): JsonSink
       f,
       key,
       value,
+      lacksValue: fields["value"] === undefined,
       timeNs: Number(time) >= 0 ? Number(time) : undefined,
       isFinal: fields["final?"] === true || fields["final"] === true,
     });
@@ -116,7 +118,8 @@ export class EdnEvents implements RecordReader {
       if (reader.peek() === endOfText) reader.value(false);
       throw new FormatError(line, `${eventExample}, got ${reader.excerpt}`);
     }
-    let [process, f, key, value] = [nil, nil, nil, nil];
+    let [process, f, key] = [nil, nil, nil];
+    let value: EdnValue | undefined;
     let typeName: string | undefined;
     let isFinal = false;
     let timeNs: number | undefined;
@@ -141,7 +144,17 @@ export class EdnEvents implements RecordReader {
           : `${eventExample}, got ${reader.excerpt}`;
       throw new FormatError(line, expected);
     }
-    this.#calls.add({ line, process, type, f, key, value, timeNs, isFinal });
+    this.#calls.add({
+      line,
+      process,
+      type,
+      f,
+      key,
+      value: value ?? nil,
+      lacksValue: value === undefined,
+      timeNs,
+      isFinal,
+    });
   }
 
   /** Passes over any other value, and returns undefined for it. */
@@ -154,6 +167,10 @@ export class EdnEvents implements RecordReader {
 
 /** The process can follow a date and the name of the logger. The value can be followed by an error, or be one. */
 const eventLine = /(?:^|[ \t\uFEFF])(\d+|:[\w-]+)[ \t]+:(invoke|ok|fail|info)[ \t]+(:[^\s]+)/;
+/** A process at the start of the line or after Jepsen's logger, or before a word that an event has. */
+const eventStart =
+  /(?:^\s*|jepsen\.(?:util|print)\W+)(\d+|:[\w-]+)(?:\s|:\D|$)|[ \t](\d+)[ \t]*(?::[a-z]|[ \t](?:ok|fail|info)\b)/;
+const damagedCall = /(?:^|[ \t])\d+(?:[ \t]*:invoke\b|[ \t]+invoke[ \t]*:)/;
 /** Jepsen logs this at the start of each test. */
 const testStart = /jepsen\.core\b.{0,3} Running test\b/;
 
@@ -164,6 +181,8 @@ export class LogEvents implements RecordReader {
   otherLines = 0;
   /** The last line, if it has an event but no line end. Its value may be the beginning of a longer one. */
   openLine: number | undefined;
+  /** For each call: the last skipped line that began like an event of its process while it was open. */
+  readonly #damaged = new Map<number, { readonly line: number; readonly text: string }>();
   readonly #calls: JepsenCalls;
   readonly #reader: EdnReader;
 
@@ -195,7 +214,7 @@ export class LogEvents implements RecordReader {
     const type = eventTypes.get(typeName) ?? "info";
     reader.begin(text, found.index + head.length, text.length);
     reader.line = line;
-    let value = nil;
+    let value: EdnValue | undefined;
     try {
       // No check needs the other values, and they may continue in the next line.
       const needsValue = type !== "fail" && name !== ":nemesis";
@@ -207,8 +226,31 @@ export class LogEvents implements RecordReader {
         : error;
     }
     if (mayBeCut) this.openLine = line;
-    const process = name.length < 9 && !name.startsWith(":") ? Number(name) : calls.values.atom(name);
-    calls.add({ line, process, type, f: calls.values.atom(f), key: nil, value, timeNs: undefined, isFinal: false });
+    calls.add({
+      line,
+      process: this.#processOf(name),
+      type,
+      f: calls.values.atom(f),
+      key: nil,
+      value: value ?? nil,
+      lacksValue: value === undefined,
+      timeNs: undefined,
+      isFinal: false,
+    });
+  }
+
+  /** A skipped line cannot have been the answer of a call that has got one later. */
+  damagedLine(): string | undefined {
+    const [first, ...others] = [...this.#damaged].filter(([call]) => this.#calls.outcome(call) === "open");
+    if (first === undefined) return undefined;
+    const [call, { line, text }] = first;
+    const more = others.length === 0 ? "" : `, like ${counted(others.length, "further line")},`;
+    const form = `${this.#calls.values.text(this.#calls.process(call))} :ok :${this.#calls.name(call)} VALUE`;
+    return `line ${line} (${text})${more} may be the answer to the call in ${this.#calls.place(call)}; write it as "${form}", or remove it`;
+  }
+
+  #processOf(name: string): EdnValue {
+    return name.length < 9 && !name.startsWith(":") ? Number(name) : this.#calls.values.atom(name);
   }
 
   #passOver(text: string, mayBeCut: boolean): void {
@@ -223,5 +265,10 @@ export class LogEvents implements RecordReader {
       );
     }
     this.otherLines++;
+    const name = eventStart.exec(text)?.slice(1).find(Boolean);
+    const open = name === undefined ? undefined : this.#calls.openCallOf(this.#processOf(name));
+    if (open !== undefined) this.#damaged.set(open, { line: this.line, text: shorten(text.trim()) });
+    // Without a lost write, a correct read of its value would be a violation.
+    else if (damagedCall.test(text)) throw new FormatError(this.line, `${eventExample}, got ${shorten(text)}`);
   }
 }

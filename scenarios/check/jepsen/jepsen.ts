@@ -3,12 +3,13 @@
  */
 
 import { unreachable } from "../../../core/index.ts";
+import { counted } from "../../../core/text.ts";
 import { never } from "../../history/operations.ts";
 import { EdnReader, endOfText } from "../../history/text/edn-reader.ts";
 import { type EdnValue, nil } from "../../history/text/edn-values.ts";
 import { FormatError, shorten } from "../../history/text/records.ts";
 import type { LevelName } from "../../workload/transactions/isolation/levels.ts";
-import { type CheckResult, lackingResult, noAnswerText } from "../verdict.ts";
+import { type CheckResult, lackingResult, noAnswerText, unknownResult } from "../verdict.ts";
 import type { JepsenCalls } from "./calls.ts";
 import { checkMutex } from "./mutex.ts";
 import { checkRegisters } from "./registers.ts";
@@ -26,6 +27,8 @@ export interface JepsenHistory {
   readonly otherLines: number;
   /** The last line of a log, if it has an event but no line end. */
   readonly openLine?: number | undefined;
+  /** Names a skipped line of a log that may be a damaged answer, with the remedy. */
+  readonly damagedLine?: string | undefined;
 }
 
 /** What only the user knows about a history. */
@@ -36,7 +39,22 @@ interface JepsenOptions {
   readonly allowNegativeBalances?: boolean | undefined;
 }
 
+/** Some writers leave out nil, and others also 0 or the empty text. So no violation may depend on a read without a value. */
 export function checkJepsen(history: JepsenHistory, options: JepsenOptions, stepsMax: number): CheckResult {
+  const { calls } = history;
+  const check = (): CheckResult => checkAsRead(history, options, stepsMax);
+  const result = check();
+  const reads = result.verdict === "violated" ? calls.withoutValue.filter(readTestOf(calls)) : [];
+  const [first] = reads;
+  if (first === undefined) return result;
+  const without = calls.whileUnanswered(reads, check);
+  if (without.verdict === "violated") return without;
+  const lack = `${counted(reads.length, "answered read has", "answered reads have")} no value, first in ${calls.place(first, "return")}`;
+  const remedy = "write the value of each read, and nil or null if it has found nothing";
+  return unknownResult(result.name, result.judged, `${lack}, and the history is violated if that means nil; ${remedy}`);
+}
+
+function checkAsRead(history: JepsenHistory, options: JepsenOptions, stepsMax: number): CheckResult {
   const { calls, workload } = history;
   const { initial, level, allowNegativeBalances = false } = options;
   const amount = initial === undefined ? undefined : integerOf(calls, initial);

@@ -28,7 +28,7 @@ export const historyModelShape: Shape = objectOf(
 );
 
 /** A step of a model costs as much as so many steps of the other checks. */
-const stepCost = 3;
+const stepCost = 8;
 const searchBytesMax = 256 * 2 ** 20;
 
 type ModelCall = Call<ModelRequest, ModelAnswer>;
@@ -36,13 +36,15 @@ type ModelCall = Call<ModelRequest, ModelAnswer>;
 /**
  * Does what a run does at its end. It ignores the verdicts that a run has recorded with its own model.
  *
- * @param steps for each key
+ * @param steps for all keys together
+ * @param isOver true ends the search
  * @throws TypeError for a mistake in the model, or a call that it lacks
  */
 export function checkRecorded(
   history: Calls<ModelRequest, ModelAnswer>,
   model: HistoryModel,
   steps: number,
+  isOver?: () => boolean,
 ): Judgement {
   const calls = history.calls.flatMap((call): ModelCall[] => {
     const { request, id } = call;
@@ -57,7 +59,7 @@ export function checkRecorded(
     const { unchecked: _, ...checked } = request;
     return [{ ...call, request: { ...checked, writes, key: model.single ? "" : request.key } }];
   });
-  const limits = { steps: steps / stepCost, bytes: searchBytesMax };
+  const limits = { steps: steps / stepCost, bytes: searchBytesMax, isOver };
   const verdicts = searchKeys(model.initial, model.calls, workload.closingOf({ ...history, calls }), limits);
   const searches = Array.from(verdicts, ([request, verdict]): ModelCall => {
     const answer = { op: request.op, ...verdict };

@@ -37,7 +37,7 @@ export type ModelVerdict =
   | { readonly verdict: "unknown" };
 
 /** About a third of a second. A drill allows a file to block its process for three. */
-const limitsOfRun = { steps: 100_000, bytes: Number.POSITIVE_INFINITY };
+const limitsOfRun: Limits = { steps: 100_000, bytes: Number.POSITIVE_INFINITY };
 const lastShownMax = 3;
 /**
  * To place an unanswered call costs as much as to take back this many answered ones. A search in depth would try all
@@ -62,18 +62,23 @@ interface Configuration extends Placed {
 
 const lengthOf = ({ end, skipped }: Placed): number => end - skipped.length;
 
-type Limits = typeof limitsOfRun;
+interface Limits {
+  readonly steps: number;
+  readonly bytes: number;
+  /** Is asked before each step. True ends the search as the limit of steps does. */
+  readonly isOver?: (() => boolean) | undefined;
+}
 type Rules = { readonly [name: string]: Rule };
 /** A violation has the whole state. */
 type Searched =
-  Exclude<ModelVerdict, { verdict: "unknown" }> | { readonly verdict: "unknown"; readonly bound: keyof Limits };
+  Exclude<ModelVerdict, { verdict: "unknown" }> | { readonly verdict: "unknown"; readonly bound: "steps" | "bytes" };
 
 /**
  * @param all in the order of their calls, without those that failed
  * @throws TypeError if a function of the model throws, or returns a wrong type
  */
 export function searchOrder(initial: unknown, rules: Rules, all: readonly ModelCall[]): ModelVerdict {
-  const found = searchBothWays(initial, rules, all, limitsOfRun);
+  const found = searchBothWays(initial, new Model(rules), all, limitsOfRun);
   if (found.verdict === "unknown") return { verdict: "unknown" };
   return found.verdict === "holds" ? found : { ...found, state: shownJson(JSON.parse(found.state)) };
 }
@@ -85,7 +90,7 @@ const roundGrowth = 8;
  * Searches the keys in turn, with a limit that grows from round to round. A round with a violation is the last one, so
  * a key that is hard to decide does not delay the verdict. A violation has the whole state.
  *
- * @param limits for each key
+ * @param limits its steps are those of all keys together
  * @throws TypeError as {@link searchOrder} does
  */
 export function searchKeys<Key extends { readonly calls: readonly ModelCall[] }>(
@@ -97,13 +102,15 @@ export function searchKeys<Key extends { readonly calls: readonly ModelCall[] }>
   const verdicts = new Map<Key, ModelVerdict>(keys.map((key) => [key, { verdict: "unknown" }]));
   let left = keys;
   let isViolated = false;
+  const model = new Model(rules);
   for (let round = firstRoundSteps; left.length > 0 && !isViolated; round *= roundGrowth) {
     const undecided: Key[] = [];
     for (const key of left) {
-      const steps = left.length === 1 ? limits.steps : Math.min(round + 4 * key.calls.length, limits.steps);
-      const found = searchBothWays(initial, rules, key.calls, { ...limits, steps });
+      const stepsMax = (limits.steps - model.steps) / 2;
+      const steps = left.length === 1 ? stepsMax : Math.min(round + 4 * key.calls.length, stepsMax);
+      const found = searchBothWays(initial, model, key.calls, { ...limits, steps });
       if (found.verdict !== "unknown") verdicts.set(key, found);
-      else if (found.bound === "steps" && steps < limits.steps) undecided.push(key);
+      else if (found.bound === "steps" && steps < stepsMax && !limits.isOver?.()) undecided.push(key);
       isViolated ||= found.verdict === "violated";
     }
     left = undecided;
@@ -111,10 +118,11 @@ export function searchKeys<Key extends { readonly calls: readonly ModelCall[] }>
   return verdicts;
 }
 
-function searchBothWays(initial: unknown, rules: Rules, all: readonly ModelCall[], limits: Limits): Searched {
-  const ofAll = search(initial, new Model(rules), all, "all", limits);
+/** Each of the two searches gets the steps of the limits. */
+function searchBothWays(initial: unknown, model: Model, all: readonly ModelCall[], limits: Limits): Searched {
+  const ofAll = search(initial, model, all, "all", limits);
   if (ofAll.verdict !== "unknown") return ofAll;
-  const ofLikely = search(initial, new Model(rules), all, "likely", limits);
+  const ofLikely = search(initial, model, all, "likely", limits);
   if (ofLikely.verdict === "violated") return ofAll;
   return ofLikely.verdict === "holds" || ofLikely.bound === "steps" ? ofLikely : ofAll;
 }
@@ -139,12 +147,13 @@ function search(
   const open = new Agenda();
   open.add({ from: longest, rank: 0, isOfUnknown: false });
   const seen = new Visited();
+  const lastStep = model.steps + limits.steps;
   for (let task = open.take(); task !== undefined; task = open.take()) {
     const { from: now, rank, isOfUnknown } = task;
     const { used, state } = now;
     if (lengthOf(now) === answered.length) return { verdict: "holds", judged: judgedIn(now, model) };
     if (lengthOf(now) > lengthOf(longest)) longest = now;
-    if (model.steps > limits.steps) return { verdict: "unknown", bound: "steps" };
+    if (model.steps > lastStep || limits.isOver?.()) return { verdict: "unknown", bound: "steps" };
     if (seen.bytes > limits.bytes) return { verdict: "unknown", bound: "bytes" };
     const { ready, deadline } = readyOf(answered, now);
     if (isLikely) ready.sort((a, b) => Number(answered[a]?.ret) - Number(answered[b]?.ret));

@@ -2,8 +2,7 @@
  * Advances a world, and ends its run if a member never returns to the host. Go's preemption needs signals, so a loop
  * without a lock, a channel or a system call would hang the thread.
  */
-import inspector from "node:inspector";
-import { CpuLimit, TimeLimitError } from "./cpu-limit.ts";
+import { runWithin, TimeLimitError } from "../../../reports/cpu-limit/cpu-limit.ts";
 
 export interface Watched {
   /** Runs one event. Returns false when the run is over. */
@@ -28,14 +27,6 @@ export function realNowMs(): number {
   return seconds * 1_000 + ns / 1e6;
 }
 
-let cpuLimit: CpuLimit | undefined;
-
-/** The first call starts a thread, which a client's sandbox refuses. So call it before the sandbox is set up. */
-export function startWatchdog(): CpuLimit {
-  cpuLimit ??= new CpuLimit();
-  return cpuLimit;
-}
-
 /** `advance` throws such an error if a step has not ended, and no member was running. */
 export const isTimeLimit = (error: unknown): error is TimeLimitError => error instanceof TimeLimitError;
 
@@ -51,10 +42,8 @@ export function advance(world: Watched, limitMs = stepMsMax): string | undefined
     for (const untilMs = realNowMs() + portionMs; goesOn && realNowMs() < untilMs;) goesOn = world.step();
   };
   const limits = { cpuMs: limitMs + portionMs, realMs: blockedMsMax };
-  // A step may rest at a breakpoint for any time.
-  const run = inspector.url() === undefined ? () => startWatchdog().run(portion, limits) : portion;
   try {
-    while (goesOn) run();
+    while (goesOn) runWithin(limits, portion);
     return undefined;
   } catch (error) {
     const { name, message } = Object(error);

@@ -6,7 +6,7 @@
 import { spawnSync } from "node:child_process";
 import { writeSync } from "node:fs";
 import { isMainThread, Worker, workerData } from "node:worker_threads";
-import { CpuLimit, TimeLimitError } from "../../../sim/guest/world/cpu-limit.ts";
+import { CpuLimit, TimeLimitError } from "../../../reports/cpu-limit/cpu-limit.ts";
 
 const given: string[] = workerData ?? process.argv.slice(2);
 const [thread, proc, ...names] = given;

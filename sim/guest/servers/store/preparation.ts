@@ -47,7 +47,11 @@ export function nodesOf(store: Store): StoreNodes {
   return [nodeAt(0), ...Array.from({ length: facts.nodes - 1 }, (_, other) => nodeAt(other + 1))];
 }
 
-export async function prepareNodes(store: Store): Promise<readonly PreparedNode[] | { readonly error: StoreError }> {
+/** @param limited makes each call of the file */
+export async function prepareNodes(
+  store: Store,
+  limited = (work: () => unknown) => work(),
+): Promise<readonly PreparedNode[] | { readonly error: StoreError }> {
   const root = realpathSync(mkdtempSync(join(tmpdir(), "faultline-prepare-")));
   const inRoot = (node: StoreNode): StoreNode => ({ ...node, directory: join(root, node.name) });
   const [first, ...others] = nodesOf(store);
@@ -55,15 +59,16 @@ export async function prepareNodes(store: Store): Promise<readonly PreparedNode[
   const simulated = (text: string): string =>
     nodes.reduce((changed, { directory }) => changed.replaceAll(directory, dataDirectory), text);
   let method: "prepare" | "initialize" | "start" = "prepare";
+  const call = (node: StoreNode): unknown => limited(() => store[method]?.(node, nodes));
   try {
     for (const { directory } of nodes) mkdirSync(directory);
-    for (const node of nodes) await store.prepare?.(node, nodes);
+    for (const node of nodes) await call(node);
     const prepared: PreparedNode[] = [];
     for (const node of nodes) {
       method = "initialize";
-      const initialize = storeFunctions.initialize.checked(await store.initialize?.(node, nodes), 0, []);
+      const initialize = storeFunctions.initialize.checked(await call(node), 0, []);
       method = "start";
-      const commands = storeFunctions.start.checked(await store.start?.(node, nodes), 0, []);
+      const commands = storeFunctions.start.checked(await call(node), 0, []);
       prepared.push({
         initialize: initialize.map((words) => words.map(simulated)),
         commands: commands.map((words) => words.map(simulated)),

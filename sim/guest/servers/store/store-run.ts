@@ -5,6 +5,7 @@
 
 import { dirname } from "node:path";
 import { shellWord } from "../../../../core/text.ts";
+import { startWatchdog } from "../../../../reports/cpu-limit/cpu-limit.ts";
 import { ClientDropper, detoursOf } from "../../../../reports/socket-trace.ts";
 import { termsOfStore } from "../../../../scenarios/budget/limits.ts";
 import { checkRun } from "../../../../scenarios/check/check-run.ts";
@@ -22,7 +23,7 @@ import { BuildError } from "../../compile/go/build-error.ts";
 import { Project } from "../../native/files/project.ts";
 import { callbackMsMax } from "../../script/host.ts";
 import type { ServerKind } from "../../world/server.ts";
-import { advance, isTimeLimit, startWatchdog } from "../../world/watchdog.ts";
+import { advance, isTimeLimit } from "../../world/watchdog.ts";
 import { GuestWorld, type WorldOptions } from "../../world/world.ts";
 import { ClientSandbox } from "./client-sandbox.ts";
 import { firstOf, initialized, wallMsFor } from "./first-start.ts";

@@ -5,11 +5,11 @@
  * Only the inspector lets another thread decide when to stop this one. The work runs inside `Runtime.evaluate`, which
  * catches a termination. If it lasts long, watching-thread.ts interrupts it to call `mustStop`, and then terminates it.
  */
+import assert from "node:assert";
 import { existsSync, readlinkSync } from "node:fs";
-import { Session } from "node:inspector";
+import { url as inspectorUrl, Session } from "node:inspector";
 import { createContext } from "node:vm";
 import { threadId, Worker } from "node:worker_threads";
-import { assert } from "../../../core/index.ts";
 import { type WatchedThread, watchThread } from "./watching-thread.ts";
 
 export interface TimeLimits {
@@ -32,7 +32,7 @@ export class TimeLimitError extends Error {
 interface Attempt {
   readonly work: () => void;
   readonly limits: TimeLimits;
-  readonly beganCpuMs: number;
+  beganCpuMs: number;
   state: "new" | "running" | "ended";
   failure?: { readonly thrown: unknown };
   overrun?: TimeLimitError;
@@ -102,6 +102,11 @@ export class CpuLimit {
     if (attempt.failure !== undefined) throw attempt.failure.thrown;
   }
 
+  /** The work has made progress, so its CPU time counts from now. */
+  renew(): void {
+    if (this.#attempt !== undefined) this.#attempt.beganCpuMs = cpuNowMs();
+  }
+
   #work(): void {
     const attempt = this.#attempt;
     assert(attempt !== undefined, "only `run` evaluates this");
@@ -132,6 +137,18 @@ export class CpuLimit {
     return true;
   }
 }
+
+let cpuLimit: CpuLimit | undefined;
+
+/** The first call starts a thread, which a client's sandbox refuses. So call it before the sandbox is set up. */
+export function startWatchdog(): CpuLimit {
+  cpuLimit ??= new CpuLimit();
+  return cpuLimit;
+}
+
+/** As `CpuLimit.run`. Under a debugger there is no limit, because the work may rest at a breakpoint for any time. */
+export const runWithin = (limits: TimeLimits, work: () => void): void =>
+  inspectorUrl() === undefined ? startWatchdog().run(work, limits) : work();
 
 function newestContextId(session: Session, name: string): number {
   const ids: number[] = [];
