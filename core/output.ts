@@ -10,7 +10,10 @@ import type { AlarmRecord, Reply, StreamReply } from "./request.ts";
 
 /** One change of the log on disk. Segments are named files. */
 export type LogOperation =
-  /** Creates an empty segment. `expectedBytes` is its expected maximum size, for preallocation. */
+  /**
+   * Creates an empty segment. No later operation survives a crash without it. `expectedBytes` is its expected maximum
+   * size, for preallocation.
+   */
   | { readonly type: "create"; readonly segment: string; readonly expectedBytes: number }
   /** Appends bytes to the segment. `offset` is its present end. */
   | { readonly type: "append"; readonly segment: string; readonly offset: number; readonly bytes: Uint8Array }

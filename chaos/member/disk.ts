@@ -221,7 +221,7 @@ export class LogDisk {
     switch (operation.type) {
       case "create": {
         assert(!this.#segments.has(operation.segment), "a new segment has a new name", operation.segment);
-        // After a crash, a later segment must not exist without the earlier one: the log would be reported as damaged.
+        // After a crash, a removed segment must not exist beside the one that takes its place.
         if (this.#directoryDirty) this.#syncNames();
         const handle = await this.#withReserve(() => openAsync(this.#path(operation.segment), "wx+", 0o600));
         this.#segments.set(operation.segment, {
@@ -231,7 +231,8 @@ export class LogDisk {
           writtenBytes: 0,
           dirty: true,
         });
-        this.#directoryDirty = true;
+        // The previous segment is about to state that this one exists.
+        this.#syncNames();
         return;
       }
       case "truncate": {

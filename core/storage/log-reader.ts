@@ -3,12 +3,13 @@
  * torn or zero. It is cut off on the disk too, so that later writes do not follow invalid bytes. Any other difference
  * from what was written is damage. The log is then refused, with the segment, the offset and the remedy.
  *
- * Three facts distinguish the two cases:
+ * Four facts distinguish the two cases:
  * - Each record states up to where the log was durable when it was written. An invalid place before that was valid
  *   once.
  * - An interrupted write leaves zeros or nothing at its end (record.ts). A record with both end marks was complete
  *   once.
  * - Each record links to the previous one, also across segments, so a missing record is detected.
+ * - A segment that has a successor says so in its last record, so a missing newest segment is detected.
  */
 
 import { assert } from "../assert.ts";
@@ -68,6 +69,8 @@ export interface Damage {
   /** Position in `found` and the offset in that segment from which on the log is not used. */
   readonly position: number;
   readonly offset: number;
+  /** Sequence of the segment after the last one, if it is missing. */
+  readonly lostSequence?: number;
   /** Undefined if no segment that was read has a readable beginning. */
   readonly identity: LogIdentity | undefined;
   /** Undefined if nothing precedes the place. */
@@ -133,6 +136,7 @@ function readFrom(
   if (missing !== undefined) return damageBehindGap(segments, live, replay) ?? refuse(missing);
   const problem = replaySegments(live, replay);
   if (typeof problem === "string") return refuse(problem);
+  if (replay.expectsSegment && replay.segments.length === live.length) return lostSuccessor(segments, replay);
   if (problem?.position === 0 && problem.offset === 0 && problem.torn) {
     // A snapshot began a new log, and a crash lost its first segment but not its second. The previous log is still valid.
     const previous = neededFrom(segments.slice(0, -live.length), replay.owner);
@@ -155,8 +159,13 @@ function readFrom(
   if (identity === undefined) return refuse(`the log has no segment that can be read. ${restoreAdvice}`);
   const last = repaired.kept[repaired.kept.length - 1] as NamedSegment;
   const operations: LogOperation[] = [...repaired.operations];
+  const { expectsSegment } = replay;
+  replay.dropNext();
   if (last.bytes.length > replay.end.offset) {
-    operations.push({ type: "truncate", segment: last.name, sizeBytes: replay.end.offset });
+    const cut = { type: "truncate", segment: last.name, sizeBytes: replay.end.offset } as const;
+    // The record `next` goes before the segment that it announces, or a crash in between would look like a loss.
+    if (expectsSegment) operations.unshift(cut);
+    else operations.push(cut);
   }
   reached("disk/obsolete-segments-found", live.length < segments.length);
   const { hardState, base, entries } = replay.result();
@@ -175,6 +184,16 @@ function readFrom(
     operations,
     notes: repaired.notes,
   };
+}
+
+/** Refuses a log whose last segment says that another one follows. */
+function lostSuccessor(found: readonly NamedSegment[], replay: Replay): RefusedLog {
+  const last = found[found.length - 1] as NamedSegment;
+  const lostSequence = last.sequence + 1;
+  const text = `log segment with sequence ${hex(lostSequence)} is missing: ${last.name} says that it follows`;
+  const { identity } = replay;
+  const damage = { text, found, position: found.length, offset: 0, lostSequence, identity, before: replay.result() };
+  return { ok: false, reason: `${text}. ${restoreAdvice}`, damage };
 }
 
 /** An empty replay for the same owner. */
@@ -237,7 +256,7 @@ function findOwner(segments: readonly NamedSegment[], replay: Replay): string | 
     const start = startOf(segment);
     if (start === undefined) continue;
     if (start.identity === undefined) {
-      return `log segment ${segment.name} was written in format version ${start.version}; this program reads version ${formatVersion}. Start the member with a program that reads that version.`;
+      return `log segment ${segment.name} was written in format version ${start.version}; this program reads versions up to ${formatVersion}. Start the member with a program that reads that version.`;
     }
     if (replay.identity === undefined) {
       replay.identity = start.identity;

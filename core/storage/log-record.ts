@@ -40,8 +40,11 @@ export interface LogBase {
   readonly term: Term;
 }
 
-/** Must be raised with every change of a payload's encoding. */
-export const formatVersion = 1;
+/**
+ * Must be raised with every change of the records. Each segment has its own version. Version 1 differs only in that it
+ * has no record `next`, so it is read as it is.
+ */
+export const formatVersion = 2;
 
 /** The first record of a segment. It repeats the state of older segments, so that they can be removed. */
 export interface SegmentStart {
@@ -111,7 +114,7 @@ export function encodeSegmentStart(start: SegmentStart, seal: Seal): SealedRecor
 }
 
 /**
- * Returns only the version if it is not this one, because the rest then has an unknown encoding. Undefined: not the
+ * Returns only the version if it is an unknown one, because the rest then has an unknown encoding. Undefined: not the
  * beginning of a segment.
  */
 export function decodeSegmentStart(
@@ -120,7 +123,7 @@ export function decodeSegmentStart(
 ): SegmentStart | { readonly version: number; readonly identity: undefined } | undefined {
   const reader = new UntrustedReader(bytes, payload);
   const version = reader.varint();
-  if (version !== formatVersion) return reader.failed ? undefined : { version, identity: undefined };
+  if (version < 1 || version > formatVersion) return reader.failed ? undefined : { version, identity: undefined };
   const identity = { clusterId: clusterIdOf(reader.id()), memberId: memberIdOf(reader.id()) };
   const sequence = reader.varint();
   const neededFrom = reader.varint();
@@ -238,6 +241,10 @@ export function decodeBaseMoved(
   const moved = { base: readBase(reader), neededFrom: reader.varint() };
   return reader.complete ? moved : undefined;
 }
+
+/** The record `next` has no payload: its position and its link say all. */
+export const encodeNext = (seal: Seal): SealedRecord =>
+  endRecord(beginRecord(new Uint8Array(recordOverheadBytes)), seal);
 
 const entryKinds: readonly EntryKind[] = ["empty", "command", "configuration"];
 

@@ -19,6 +19,7 @@ import { type Damage, readLog } from "./log-reader.ts";
 import {
   baseRecordBytesMax,
   encodeBaseMoved,
+  encodeNext,
   encodeSegmentStart,
   encodeWrite,
   entryBytesMax,
@@ -32,7 +33,7 @@ import {
   segmentName,
   writeOverheadBytesMax,
 } from "./log-record.ts";
-import { comparePositions, type LogPosition, type RecordKind, type Seal } from "./record.ts";
+import { comparePositions, type LogPosition, type RecordKind, recordOverheadBytes, type Seal } from "./record.ts";
 import type { SegmentState } from "./replay.ts";
 
 export { neverBegun } from "./log-reader.ts";
@@ -119,7 +120,7 @@ export function recoverLog(segments: readonly LogSegment[], config: LogConfig): 
  * durable. After a crash before that, the old log is found again.
  *
  * @param old.segments names of all existing segments, in order
- * @param old.sequence the highest sequence among them
+ * @param old.sequence the highest sequence that the old log has used
  * @param content the beginning of the new log; the backend is durable at `base`
  */
 export function replaceLog(
@@ -290,14 +291,13 @@ export class LogStore {
    */
   reset(base: { readonly index: LogIndex; readonly term: Term }, hardState: HardState): LogOperation[] {
     const operations = this.#beginCall();
-    const segments = this.#segments.splice(0).map((segment) => segment.name);
     this.#base = { index: base.index, term: base.term };
     this.#lastIndex = base.index;
     this.#lastTerm = base.term;
     this.#hardState = hardState;
-    this.#sequence += 1;
-    this.#neededFrom = this.#sequence;
-    this.#startSegment(operations);
+    this.#neededFrom = this.#sequence + 1;
+    this.#startSegment(operations, this.#sequence + 1);
+    const segments = this.#segments.splice(0, this.#segments.length - 1).map((segment) => segment.name);
     this.#removals.push({ segments, after: this.end });
     this.#removeSegments(operations);
     return operations;
@@ -305,7 +305,7 @@ export class LogStore {
 
   /** Only `createLog` calls this. */
   begin(operations: LogOperation[]): void {
-    this.#startSegment(operations);
+    this.#startSegment(operations, 0);
   }
 
   /**
@@ -319,7 +319,7 @@ export class LogStore {
 
   /** Number of entries from `from` on that fit into this segment. At least one fits into a segment without entries. */
   #countThatFits(entries: readonly Entry[], from: number, overheadBytes: number): number {
-    let room = this.#segmentBytesMax - this.#offset - overheadBytes;
+    let room = this.#roomBytes() - overheadBytes;
     let to = from;
     if (to < entries.length && this.#holdsNothing()) room -= entryBytesMax(entries[to++] as Entry);
     for (; to < entries.length; to++) {
@@ -329,24 +329,35 @@ export class LogStore {
     return to;
   }
 
+  /** Bytes that fit into this segment before its last record, `next`. */
+  #roomBytes(): number {
+    return this.#segmentBytesMax - recordOverheadBytes - this.#offset;
+  }
+
   #holdsNothing(): boolean {
     return this.#offset === (this.#segments[this.#segments.length - 1] as SegmentState).startBytes;
   }
 
   /** Begins a new segment if the bytes do not fit, or if `force` is set. Returns false if it did so. */
   #makeRoom(operations: LogOperation[], bytes: number, force: boolean): boolean {
-    if (this.#holdsNothing() || (!force && this.#offset + bytes <= this.#segmentBytesMax)) return true;
-    this.#sequence += 1;
-    this.#startSegment(operations);
+    if (this.#holdsNothing() || (!force && bytes <= this.#roomBytes())) return true;
+    this.#startSegment(operations, this.#sequence + 1);
     return false;
   }
 
-  /** Begins the segment of the current sequence. */
-  #startSegment(operations: LogOperation[]): void {
-    const sequence = this.#sequence;
+  /**
+   * Begins a segment. The previous one ends with the record `next`, so that a reader notices if the new one is lost.
+   * That record follows the creation, so no crash leaves it without the file. It precedes all records of the new
+   * segment, so it is durable before any of them is acknowledged.
+   */
+  #startSegment(operations: LogOperation[], sequence: number): void {
     const neededFrom = this.#neededFrom;
     const base = { index: this.#lastIndex, term: this.#lastTerm };
     const name = segmentName(sequence, base.index + 1);
+    operations.push({ type: "create", segment: name, expectedBytes: this.#segmentBytesMax });
+    // A new log has no previous segment, and a damaged one is never written again.
+    if (this.#offset > 0) this.#push(operations, encodeNext(this.#seal("next")));
+    this.#sequence = sequence;
     this.#offset = 0;
     const record = encodeSegmentStart(
       { version: formatVersion, identity: this.#identity, sequence, neededFrom, base, hardState: this.#hardState },
@@ -354,7 +365,6 @@ export class LogStore {
     );
     const startBytes = record.bytes.length;
     this.#segments.push({ name, sequence, base, startBytes, lowestIndex: Number.POSITIVE_INFINITY });
-    operations.push({ type: "create", segment: name, expectedBytes: this.#segmentBytesMax });
     this.#push(operations, record);
   }
 

@@ -66,6 +66,8 @@ interface Refused {
   readonly ok: false;
   /** Names the object, the place and the remedy. */
   readonly reason: string;
+  /** For a damaged log: the place and what is wrong there, without a remedy. */
+  readonly finding?: string;
 }
 
 export function openLog(opening: LogOpening): OpenedLog | Refused {
@@ -168,7 +170,8 @@ function damagedLog(opening: LogOpening, damage: Damage, reason: string): Opened
   const wrong = refusalOf(opening, { identity: damage.identity, base: damage.before?.base ?? noPlace });
   if (wrong !== undefined) return wrong;
   if (!opening.canBeFilledUp) {
-    return { ok: false, reason: `${reason} No other voter is known here that could fill this member up by itself.` };
+    const alone = `No other voter is known here that could fill this member up by itself. If the cluster has no other member, restore a snapshot, or give up the writes that only the log had: faultline etcdutl snapshot restore DATA-DIR --skip-hash-check --apply-log=false --data-dir NEW-DIR`;
+    return { ok: false, reason: `${reason} ${alone}`, finding: damage.text };
   }
   const salvaged = salvageLog(damage, opening);
   reached("disk/log-salvaged");

@@ -27,8 +27,11 @@ export interface LogPosition {
 export const comparePositions = (a: LogPosition, b: LogPosition): number =>
   a.sequence === b.sequence ? a.offset - b.offset : a.sequence - b.sequence;
 
-/** `segment` begins a segment, `write` contains entries and a hard state, `base` moves the beginning of the log. */
-export type RecordKind = "segment" | "write" | "base";
+/**
+ * `segment` begins a segment, `write` contains entries and a hard state, and `base` moves the beginning of the log.
+ * `next` ends a segment, and states that the file of the next one exists.
+ */
+export type RecordKind = "segment" | "write" | "base" | "next";
 
 export const headerBytes = 26;
 /** Bytes of a record without its payload. */
@@ -44,9 +47,9 @@ const mark = 0x5a;
 const sectorBytes = 512;
 
 // Letters differ from zero, and from each other, in more than one bit.
-const kindBytes: { readonly [Kind in RecordKind]: number } = { segment: 0x53, write: 0x57, base: 0x42 };
+const kindBytes: { readonly [Kind in RecordKind]: number } = { segment: 0x53, write: 0x57, base: 0x42, next: 0x4e };
 const kindOfByte = (byte: number): RecordKind | undefined =>
-  byte === 0x57 ? "write" : byte === 0x53 ? "segment" : byte === 0x42 ? "base" : undefined;
+  byte === 0x57 ? "write" : byte === 0x53 ? "segment" : byte === 0x42 ? "base" : byte === 0x4e ? "next" : undefined;
 
 /** Values that the sums of a record include, besides its own bytes. */
 export interface Seal {

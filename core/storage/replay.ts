@@ -72,6 +72,8 @@ export class Replay {
   #endOffset = 0;
   #solidSequence = 0;
   #solidOffset = 0;
+  /** End and link of the log before the record `next` of the current segment, if it has one. */
+  #beforeNext: { readonly offset: number; readonly link: number } | undefined;
 
   /** Position after the last record. */
   get end(): LogPosition {
@@ -80,6 +82,19 @@ export class Replay {
   /** Everything before this position was durable, according to the records read so far. */
   get solid(): LogPosition {
     return { sequence: this.#solidSequence, offset: this.#solidOffset };
+  }
+
+  /** Whether the last record states that another segment follows. */
+  get expectsSegment(): boolean {
+    return this.#beforeNext !== undefined;
+  }
+
+  /** Takes back that record, because the segment that it announces is removed. */
+  dropNext(): void {
+    if (this.#beforeNext === undefined) return;
+    this.#endOffset = this.#beforeNext.offset;
+    this.link = this.#beforeNext.link;
+    this.#beforeNext = undefined;
   }
 
   /** The log continues after this record. */
@@ -113,6 +128,7 @@ export class Replay {
     this.#hardState = start.hardState;
     this.#hardStateFrom = -1;
     this.neededFrom = start.neededFrom;
+    this.#beforeNext = undefined;
     this.segments.push({
       name: segment.name,
       sequence: segment.sequence,
@@ -125,7 +141,11 @@ export class Replay {
 
   /** Adds a record of the current segment. Returns why it is not accepted; undefined if it is. */
   addRecord(record: RecordReader): string | undefined {
+    if (this.expectsSegment) return "a record after the end of the segment";
     switch (record.kind) {
+      case "next":
+        this.#beforeNext = { offset: this.#endOffset, link: this.link };
+        return undefined;
       case "segment":
         return "a second beginning of a segment";
       case "base": {

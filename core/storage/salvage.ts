@@ -60,7 +60,8 @@ export function salvageLog(
     isRecovering: true,
   };
   const segments = found.map(({ name }) => name);
-  const sequence = found[found.length - 1]?.sequence ?? 0;
+  // The new log must not take the place of a lost segment. If a crash tore it, the old log would seem complete.
+  const sequence = damage.lostSequence ?? found[found.length - 1]?.sequence ?? 0;
   const { store, operations } = replaceLog({ segments, sequence, identity }, config, {
     base: applied,
     hardState,

@@ -4,7 +4,7 @@
  *   - Any subset of these operations reached the disk. A missing write before a later one reads as zeros.
  *   - The last one may be cut short: at its first byte, inside and after its header, in its middle, before its last
  *     byte, and at each sector boundary. The rest is missing or zero.
- *   - If the creation of a segment was lost, it and all later segments do not exist.
+ *   - If the creation of a segment was lost, all later operations are lost too (contract of the log disk).
  *   - Before a segment is removed, and while one is cut, all earlier operations are durable (contract of the log
  *     disk). So these two divide the operations.
  *
@@ -25,7 +25,17 @@ import {
   recoverLog,
 } from "../../core/storage/log-store.ts";
 import { openLog } from "../../core/storage/open-log.ts";
-import { base, entry, hardState, identity, type LogContent, MemoryDisk, ModelLog, textOf } from "./log-kit.ts";
+import {
+  base,
+  entry,
+  hardState,
+  identity,
+  type LogContent,
+  MemoryDisk,
+  ModelLog,
+  recovered,
+  textOf,
+} from "./log-kit.ts";
 
 const segmentBytesMax = 1024;
 const config = { ...defaultMemberConfig, segmentBytesMax };
@@ -159,11 +169,7 @@ function eachState(
   for (let mask = 0; mask < 1 << open.length; mask++) {
     const isThere = (position: number): boolean => (mask & (1 << position)) !== 0;
     const lostName = open.findIndex(({ type }, position) => type === "create" && !isThere(position));
-    if (
-      lostName >= 0 &&
-      open.some(({ type }, position) => type === "create" && position > lostName && isThere(position))
-    )
-      continue;
+    if (lostName >= 0 && mask >> lostName !== 0) continue;
     const there = open.filter((_, position) => isThere(position));
     const last = there.at(-1);
     const state = (tail: LogOperation | undefined): readonly LogSegment[] => {
@@ -189,7 +195,11 @@ function startAndGoOn(segments: readonly LogSegment[], isThorough: boolean): Log
   const content = "ok" in log ? { base: log.base, hardState: log.hardState, entries: [...log.entries] } : blank;
   if (!isThorough) return content;
   const disk = new MemoryDisk(false, segments);
-  disk.carryOut(log.operations);
+  for (const repair of log.operations) {
+    disk.carryOut([repair]);
+    // A second crash may interrupt the repairs.
+    if (!begins) expect(textOf(recovered(disk.segments, segmentBytesMax))).toBe(textOf(content));
+  }
   const last = content.entries.at(-1)?.index ?? content.base.index;
   const next = entry(last + 1, 99, "after the crash");
   log.store.persisted(log.store.end);
@@ -269,24 +279,24 @@ const installs: readonly Call[] = [
 ];
 
 describe("recovery from every state that a crash can leave", () => {
-  it("appends that overwrite each other: 2,076 states", () => {
-    expect(enumerate(overwrites)).toBe(2_076);
+  it("appends that overwrite each other: 1,910 states", () => {
+    expect(enumerate(overwrites)).toBe(1_910);
   });
 
-  it("segments that are closed and begun: 14,566 states", () => {
-    expect(enumerate(rotation)).toBe(14_566);
+  it("segments that are closed and begun: 21,040 states", () => {
+    expect(enumerate(rotation)).toBe(21_040);
   });
 
-  it("a log that is compacted: 10,368 states", () => {
-    expect(enumerate(compactions)).toBe(10_368);
+  it("a log that is compacted: 13,358 states", () => {
+    expect(enumerate(compactions)).toBe(13_358);
   });
 
-  it("a log that a snapshot replaces: 1,970 states", () => {
-    expect(enumerate(installs)).toBe(1_970);
+  it("a log that a snapshot replaces: 2,228 states", () => {
+    expect(enumerate(installs)).toBe(2_228);
   });
 
   // The backend is durable before the log restarts after the snapshot, so a crash leaves both or only the backend.
-  it("a backend that a snapshot replaced, with its log before, during and after the restart: 309 states", () => {
+  it("a backend that a snapshot replaced, with its log before, during and after the restart: 347 states", () => {
     let states = 0;
     const opened = (segments: readonly LogSegment[], applied: LogBase) =>
       openLog({ segments, identity, config, applied, installedAt: installed.index, canBeFilledUp: false });
@@ -311,6 +321,6 @@ describe("recovery from every state that a crash can leave", () => {
       states++;
       expect(opened(segments, base(1, 1))).toMatchObject({ ok: true, base: base(0, 0), hardState: { term: 3 } });
     });
-    expect(states).toBe(309);
+    expect(states).toBe(347);
   });
 });

@@ -94,7 +94,7 @@ describe("log store", () => {
     disk.carryOut(store.compact(base(100, 7)));
     store.persisted(store.end);
     disk.carryOut(store.append({ hardState: undefined, entries: [entry(101, 7)] }));
-    expect(disk.segments).toHaveLength(1);
+    expect(disk.segments.map(({ name }) => name)).not.toContain("0000000000000000-0000000000000001.wal");
     expect(recovered(disk.segments, 1024)).toEqual({
       base: base(100, 7),
       hardState: hardState(7, 0xb2, 100),

@@ -168,8 +168,8 @@ describe("recovery from a crash", () => {
     const before = log.operations.length;
     log.append(hardState(2, undefined, 3), entry(2, 2, "y".repeat(400)), entry(3, 2));
     const kinds = log.operations.slice(before).map(({ type }) => type);
-    expect(kinds).toEqual(["create", "append", "append"]);
-    const content = recovered(log.disk(before + 2, false).segments, segmentBytesMax);
+    expect(kinds).toEqual(["create", "append", "append", "append"]);
+    const content = recovered(log.disk(before + 3, false).segments, segmentBytesMax);
     expect(content).toMatchObject({ hardState: { term: 1, commitIndex: 1 } });
   });
 
@@ -498,10 +498,10 @@ describe("damage", () => {
   it("another format version is refused with that reason", () => {
     const at = { sequence: 0, offset: 0 };
     const { bytes } = encodeSegmentStart(
-      { version: 2, identity, sequence: 0, neededFrom: 0, base: base(0, 0), hardState: hardState(0, undefined, 0) },
+      { version: 3, identity, sequence: 0, neededFrom: 0, base: base(0, 0), hardState: hardState(0, undefined, 0) },
       { kind: "segment", place: at, owner: 0, link: 0, solid: at },
     );
-    expect(recovered([{ name: segmentName(0, 1), bytes }], segmentBytesMax)).toContain("format version 2");
+    expect(recovered([{ name: segmentName(0, 1), bytes }], segmentBytesMax)).toContain("format version 3");
   });
 
   it("each refusal names the remedy", () => {

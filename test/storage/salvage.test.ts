@@ -58,6 +58,64 @@ function flipped(segments: readonly LogSegment[], position: number, offset: numb
   });
 }
 
+describe("a lost newest segment", () => {
+  const lossOf = (segments: readonly LogSegment[], applied = base(0, 0)) =>
+    open(segments.slice(0, -1), { applied, canBeFilledUp: false });
+  const missing = { ok: false, finding: expect.stringMatching(/is missing: .* says that it follows$/) };
+
+  it("is noticed after each write, compaction and reset that begins a segment", () => {
+    const disk = new MemoryDisk(true);
+    const { store, operations } = createLog(identity, config);
+    store.persisted(store.end);
+    disk.carryOut(operations);
+    let rotations = 0;
+    const carryOut = (more: readonly LogOperation[]): void => {
+      disk.carryOut(more);
+      if (!more.some(({ type }) => type === "create")) return;
+      rotations++;
+      expect(lossOf(disk.segments, base(40, 1))).toMatchObject(missing);
+    };
+    for (let index = 1; index <= 40; index++) {
+      carryOut(store.append({ hardState: undefined, entries: [entry(index, 1, "v".repeat(index * 30))] }));
+      carryOut(store.compact(base(index, 1)));
+    }
+    carryOut(store.reset(base(50, 2), hardState(2, undefined, 50)));
+    expect(rotations).toBeGreaterThan(40);
+  });
+
+  it("makes a member with other voters recover, wherever a crash interrupts the repair", () => {
+    const segments = oldLog().disk.segments.slice(0, -1);
+    const { operations, entries } = opened(segments);
+    expect(entries.length).toBeGreaterThan(0);
+    for (let done = 0; done <= operations.length; done++) {
+      const after = new MemoryDisk(false, segments);
+      after.carryOut(operations.slice(0, done));
+      expect(opened(after.segments).hardState.isRecovering).toBe(true);
+    }
+  });
+
+  it("is noticed in a log of format 1 as soon as that has grown by a segment", () => {
+    // Written by release 0.6.0.
+    const old = Object.entries({
+      "0000000000000000-0000000000000001.wal":
+        "UwAAABgAAAAAVSxKQAAAAAAAAAAA9YNP/loBAAAAAAAAAMEAAAAAAAAAoQAAAAAAAABaVwAAABT1g0/+Nz07FAAAAAAAAAAz+MXfOFoBAQABAAAAAAAAAAcBAQEBAzFAMVpXAAAACfjF3zh0yhm9AAAAAAAAAGLk+U8rWgABAgEBAzJAMVo=",
+      "0000000000000001-0000000000000003.wal":
+        "UwAAACDk+U8rxUolHAAAAAAAAACGhI+LEVoBAAAAAAAAAMEAAAAAAAAAoQEAAgEBAAEAAAAAAAAAB1pXAAAACYSPixG5iKcLAAAAAAAAAIaJFJa5WgABAwEBAzNAMVo=",
+    }).map(([name, text]) => ({ name, bytes: new Uint8Array(Buffer.from(text, "base64")) }));
+    const entries = [entry(1, 1), entry(2, 1), entry(3, 1), entry(4, 1, "v".repeat(1_000))];
+    const log = opened(old, { applied: base(0, 0) });
+    expect([[...log.entries], log.hardState, log.operations]).toEqual([entries.slice(0, 3), hardState(1, 7, 0), []]);
+    // Until then, only a backend that is ahead shows the loss.
+    expect(lossOf(old, base(3, 1))).toMatchObject({
+      finding: expect.stringContaining("the end of the log is missing"),
+    });
+    const disk = new MemoryDisk(false, old);
+    disk.carryOut(log.store.append({ hardState: undefined, entries: entries.slice(3) }));
+    expect([...opened(disk.segments, { applied: base(0, 0) }).entries]).toEqual(entries);
+    expect(lossOf(disk.segments)).toMatchObject(missing);
+  });
+});
+
 describe("a damaged log", () => {
   it("after any flipped bit the member reports its state loss, keeps the first entries and its whole backend", () => {
     const { disk, entries } = oldLog();
@@ -146,8 +204,9 @@ describe("a damaged log", () => {
     expect(log).toEqual({
       ok: false,
       reason: expect.stringMatching(
-        /the disk damaged it\. Do not start .* exact copy, .* No other voter is known here/,
+        /the disk damaged it\. Do not start .* exact copy, .* No other voter is known here.* --apply-log=false/,
       ),
+      finding: expect.stringMatching(/the disk damaged it$/),
     });
   });
 

@@ -52,10 +52,12 @@ export function cutLog(directory: string, durable: DurablePlace, random: Random)
   let before = 0;
   for (const { segment, bytes, from, to } of unsynced) {
     const keep = Math.min(Math.max(cut.keptBytes - before, 0), to - from);
+    // A segment is created before the end of the previous one is written.
+    const isCreated = segment === durable.segment || cut.keptBytes >= before;
     before += to - from;
-    if (keep === to - from && (keep > 0 || segment === durable.segment)) continue;
+    if (isCreated && keep === to - from) continue;
     const path = join(directory, segment);
-    if (segment > durable.segment && keep === 0) rmSync(path);
+    if (!isCreated) rmSync(path);
     else if (leavesZeros) writeFileSync(path, bytes.fill(0, from + keep), { flag: "r+" });
     else truncateSync(path, from + keep);
   }
