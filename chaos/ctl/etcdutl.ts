@@ -24,13 +24,13 @@ import { readFlags } from "../member/flags/flags.ts";
 import { openLog } from "../member/log/log.ts";
 import { BackendError } from "../member/start-error.ts";
 import { addCompletionVerb } from "./completion.ts";
-import { addVersionVerb, runTool } from "./etcdctl/arguments.ts";
+import { addVersionVerb, runTool, switchOf } from "./etcdctl/arguments.ts";
 import { timeMs } from "./etcdctl/global-flags.ts";
 import { printAs, tableText } from "./etcdctl/print.ts";
 import { CtlError, ctlExit } from "./failure.ts";
 import { locate } from "./inspect/source.ts";
 import { addInspectVerbs } from "./inspect/verbs.ts";
-import { loggedWritesOf } from "./logged-writes.ts";
+import { type LogFlags, loggedWritesOf } from "./logged-writes.ts";
 import { openSnapshot } from "./open-snapshot.ts";
 import { ProtoError } from "./proto-fields.ts";
 import { restore } from "./restore.ts";
@@ -182,7 +182,7 @@ function formatOf(text: string): Format {
 
 // ---- snapshot restore ----------------------------------------------------------------------------------------
 
-interface RestoreFlags {
+interface RestoreFlags extends LogFlags {
   readonly dataDir?: string;
   readonly walDir?: string;
   readonly name: string;
@@ -190,10 +190,12 @@ interface RestoreFlags {
   readonly initialClusterToken: string;
   readonly initialAdvertisePeerUrls: string;
   readonly skipHashCheck?: boolean;
-  readonly applyLog?: boolean;
   readonly bumpRevision: number;
   readonly markCompacted?: boolean;
 }
+
+const dropV2KeysOption = (): Option =>
+  new Option("--drop-v2-keys", "leave out the keys of API v2 in the data directory of a stock etcd");
 
 function addRestore(snapshot: Command): void {
   snapshot
@@ -209,7 +211,13 @@ function addRestore(snapshot: Command): void {
     .option("--initial-cluster-token <token>", "token of the new cluster", "etcd-cluster")
     .option("--initial-advertise-peer-urls <urls>", "peer URLs of this member", "http://localhost:2380")
     .option("--skip-hash-check", "accept a source without a hash: a data directory, or a copy of a db file")
-    .option("--apply-log", "also restore the writes that only the log of a data directory has, acknowledged or not")
+    .option(
+      "--apply-log <bool>",
+      "include the writes that only the log of a data directory has; false loses them (default: true)",
+      (text) => switchOf("--apply-log", text),
+    )
+    .option("--source-wal-dir <directory>", "the --wal-dir of the member whose data directory is restored")
+    .addOption(dropV2KeysOption())
     .option("--bump-revision <n>", "increase the revision by this number", wholeNumber({ min: 0, max: 2 ** 52 }), 0)
     .option("--mark-compacted", "mark all revisions up to the new one as compacted; requires --bump-revision")
     .option("--initial-memory-map-size <bytes>", "accepted for compatibility; has no effect")
@@ -241,12 +249,14 @@ async function restoreFile(path: string, flags: RestoreFlags): Promise<void> {
   const file = openSnapshot(path, "open");
   try {
     const source = locate(path);
-    if (source.kind !== "snapshot") requireOutside([dataDirectory, read.flags.walHome], [source.memberDirectory]);
+    if (source.kind !== "snapshot") {
+      const sources = [source.memberDirectory, ...(flags.sourceWalDir === undefined ? [] : [flags.sourceWalDir])];
+      requireOutside([dataDirectory, read.flags.walHome], sources);
+    }
     if (isWithin(path, join(dataDirectory, stagingNames.restore)))
       throw new SnapshotError(`${path} is a part of an interrupted restore; give the snapshot file`);
     if (flags.skipHashCheck !== true) file.checkHash();
-    const { logged, warning } = loggedWritesOf(source, file.database, flags.applyLog === true);
-    if (warning !== undefined) log.warn("the restored member may lack acknowledged writes", { reason: warning });
+    const logged = loggedWritesOf(source, file.database, flags);
     await restore(file.database, { flags: read.flags, bumpRevisions: bump === 0 ? undefined : bump, logged });
   } finally {
     file.close();
@@ -269,6 +279,7 @@ function addConvert(program: Command): void {
     .option("--name <name>", "name of the member (default: the one that wrote the directory)")
     .option("--initial-cluster <list>", "all members of the converted cluster (default: etcd's voters)")
     .option("--dry-run", "print the result, to compare the members, and leave the directory to etcd")
+    .addOption(dropV2KeysOption())
     .action(async (flags: ConvertFlags) => {
       const { convert } = await import("./stock/convert.ts");
       process.stdout.write(await convert(flags));

@@ -1,60 +1,67 @@
 /*
  * Finds the writes that only the log of a data directory has. The backend of a member that was killed or has diverged can
- * lack the last of them. A diverged member never starts again to apply them, so a restore from its directory does.
+ * lack the last of them, although they were acknowledged. The stored commit index is not synced, so it cannot tell them
+ * from those that were never committed, and all are included.
  */
-import { existsSync } from "node:fs";
-import { join } from "node:path";
-import { decodeCommand, isWrite, type LoggedRequest, readLog } from "../../core/index.ts";
-import { messageOf } from "../../core/text.ts";
-import { readIdentity } from "../member/bootstrap/identity.ts";
+import { decodeCommand, isWrite, type LoggedRequest } from "../../core/index.ts";
 import { readSegments } from "../member/disk.ts";
-import { type Location, metaNumber } from "./inspect/source.ts";
+import { logIn } from "./inspect/log.ts";
+import type { Location } from "./inspect/source.ts";
+import { entriesAfter } from "./matching-log.ts";
 import { type Buckets, SnapshotError } from "./snapshot-file.ts";
+import { readStockState } from "./stock/state.ts";
+import { requireNoV2Keys } from "./stock/v2-keys.ts";
 
-export interface LoggedWrites {
-  /** The writes to apply after the backend, acknowledged or not, without changes of members. */
-  readonly logged: readonly LoggedRequest[];
-  /** Which writes are left out, and the remedy. */
-  readonly warning?: string;
+export interface LogFlags {
+  /** Undefined: applies the log if the source is a data directory. */
+  readonly applyLog?: boolean;
+  readonly sourceWalDir?: string;
+  readonly dropV2Keys?: boolean;
 }
+
+/** The log cannot be used, so the restore would lose writes unless the user gives them up. */
+const unusable = (problem: string): SnapshotError =>
+  new SnapshotError(
+    `${problem}. The backend alone can lack acknowledged writes; to restore it without them, give --apply-log=false`,
+  );
 
 /**
- * @param isRequested the operator has asked for these writes. A recorded divergence counts as that request
+ * @returns the writes to apply after the backend, without changes of members
  * @throws SnapshotError, BackendError
  */
-export function loggedWritesOf(source: Location, backend: Buckets, isRequested: boolean): LoggedWrites {
-  if (source.kind !== "faultline") {
-    if (!isRequested) return { logged: [] };
-    throw new SnapshotError(
-      `--apply-log needs the data directory of a Faultline member, and ${source.backend} is not one`,
-    );
+export function loggedWritesOf(source: Location, backend: Buckets, flags: LogFlags): readonly LoggedRequest[] {
+  if (flags.applyLog === false) return [];
+  if (source.kind === "snapshot") {
+    if (flags.applyLog === undefined && flags.sourceWalDir === undefined) return [];
+    throw new SnapshotError(`--apply-log and --source-wal-dir need a data directory, and ${source.backend} is not one`);
   }
-  const identity = readIdentity(source.memberDirectory);
-  const hasDiverged = identity !== undefined && !("problem" in identity) && identity.history?.divergence !== undefined;
-  const directory = join(source.memberDirectory, "wal");
-  if (isRequested || hasDiverged) return { logged: writesAfter(backend, directory) };
-  // Without the request, the restore must not depend on the log.
+  const member = source.memberDirectory;
+  const home = flags.sourceWalDir ?? member;
+  const wal = logIn(home);
+  if (wal === undefined) throw unusable(`${home} contains no log; give the member's --wal-dir as --source-wal-dir`);
+  if (source.kind === "faultline") return writesAfter(backend, { member, wal });
+  const { logged, v2Key } = stockStateOf(backend, { member, wal });
+  requireNoV2Keys(v2Key, flags);
+  return logged;
+}
+
+interface Directories {
+  readonly member: string;
+  readonly wal: string;
+}
+
+function stockStateOf(backend: Buckets, directories: Directories): ReturnType<typeof readStockState> {
   try {
-    const { length } = writesAfter(backend, directory);
-    if (length === 0) return { logged: [] };
-    const warning = `the last ${length === 1 ? "write is" : `${length} writes are`} only in the log ${directory}; to include the log, repeat the restore into an empty directory with --apply-log`;
-    return { logged: [], warning };
+    return readStockState(backend, directories);
   } catch (error) {
-    return { logged: [], warning: `${messageOf(error)}; --apply-log restores the writes that only the log has` };
+    throw error instanceof SnapshotError ? unusable(error.message) : error;
   }
 }
 
-function writesAfter(backend: Buckets, directory: string): readonly LoggedRequest[] {
-  const segments = existsSync(directory) ? readSegments(directory) : [];
-  if (segments.length === 0) {
-    throw new SnapshotError(
-      `${directory} contains no log, and the backend of a member can lack its last writes; copy the directory "wal" of its --wal-dir there`,
-    );
-  }
-  const log = readLog(segments);
-  if (!log.ok) throw new SnapshotError(`${directory}: ${log.reason}`);
-  const appliedIndex = metaNumber(backend, "consistent_index");
-  return [...log.entries]
-    .filter((entry) => entry.index > appliedIndex && entry.kind === "command" && isWrite(entry))
+function writesAfter(backend: Buckets, { member, wal }: Directories): readonly LoggedRequest[] {
+  const entries = entriesAfter(backend, { memberDirectory: member, segments: readSegments(wal) });
+  if ("problem" in entries) throw unusable(`${wal}: ${entries.problem}`);
+  return [...entries]
+    .filter((entry) => entry.kind === "command" && isWrite(entry))
     .map(({ data }) => decodeCommand(data));
 }

@@ -22,9 +22,7 @@ export function openSnapshot(path: string, verb: "open" | "stat" = "stat"): Open
   return {
     database,
     checkHash() {
-      throw new SnapshotError(
-        `${missingHashText}; a data directory has no hash, and after a crash its backend lacks the last writes, which only --force-new-cluster keeps`,
-      );
+      throw new SnapshotError(`${missingHashText}; a data directory has no hash`);
     },
     // Opening the backend has checked its pages.
     checkIntegrity() {},

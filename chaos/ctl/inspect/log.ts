@@ -49,10 +49,15 @@ export function listLog(path: string, query: LogQuery, emit: Emit): void {
   if (!log.ok) throw new SnapshotError(`${directory}: ${log.reason}`);
 }
 
-/** @param home the directory `member`, or a --wal-dir of etcd or Faultline. @throws SnapshotError */
-export function findLog(home: string): string {
+/** @param home the directory `member`, or a --wal-dir of etcd or Faultline */
+export function logIn(home: string): string | undefined {
   const holdsLog = (path: string) => existsSync(path) && readdirSync(path).some((name) => name.endsWith(".wal"));
-  const directory = [join(home, "wal"), home].find(holdsLog);
+  return [join(home, "wal"), home].find(holdsLog);
+}
+
+/** Like `logIn`. @throws SnapshotError */
+export function findLog(home: string): string {
+  const directory = logIn(home);
   if (directory === undefined) throw new SnapshotError(`${home} contains no log; give the --wal-dir of this member`);
   return directory;
 }

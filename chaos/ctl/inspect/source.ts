@@ -3,7 +3,7 @@
  */
 import { existsSync, readdirSync, statSync } from "node:fs";
 import { join, resolve } from "node:path";
-import { InvariantViolation, openAppliedView } from "../../../core/index.ts";
+import { InvariantViolation, type installedAtName, openAppliedView } from "../../../core/index.ts";
 import { BboltError } from "../../../core/wire/bbolt/reader.ts";
 import { etcdBuckets } from "../../member/backend/etcd-backend.ts";
 import { openAt } from "../../member/backend/lmdb-environment.ts";
@@ -20,7 +20,7 @@ export interface Source extends Buckets {
 }
 
 /**
- * @param path a snapshot file, a data directory, its directory `member`, or the backend of Faultline in that
+ * @param path a snapshot file, a data directory, its directory `member`, or the backend in that
  * @throws SnapshotError
  */
 export function locate(path: string): Location {
@@ -39,12 +39,12 @@ export function locate(path: string): Location {
 }
 
 /**
- * Returns the directory `member` if the path stands for the backend of Faultline in it. etcd's guides name that backend
- * `member/snap/db`, which does not exist here.
+ * Returns the directory `member` if the path stands for the backend in it. etcd's guides name that backend
+ * `member/snap/db`, which does not exist in a directory of Faultline.
  */
 export function ownerOfBackend(path: string): string | undefined {
   const owner = /^(.*)\/snap\/db(?:-\d+(?:\/data\.mdb)?)?$/.exec(resolve(path))?.[1];
-  return owner !== undefined && hasIdentity(owner) ? owner : undefined;
+  return owner !== undefined && (hasIdentity(owner) || existsSync(join(owner, "wal"))) ? owner : undefined;
 }
 
 /** Runs `read` on the backend at that path. @throws SnapshotError, BackendError */
@@ -104,7 +104,10 @@ function openBbolt(path: string): Source {
 }
 
 /** Returns a value of the bucket `meta` that starts with a number of 8 bytes; 0 if it is absent. */
-export function metaNumber(source: Buckets, name: "consistent_index" | "scheduledCompactRev"): number {
+export function metaNumber(
+  source: Buckets,
+  name: "consistent_index" | "term" | "scheduledCompactRev" | typeof installedAtName,
+): number {
   let number = 0;
   source.scan("meta", (key, value) => {
     if (Buffer.from(key).toString() === name && value.length >= 8)

@@ -3,8 +3,8 @@
  */
 import { unaryCalls } from "../../../core/wire/calls.ts";
 import { ProtoFields } from "../proto-fields.ts";
-import type { StockEntry } from "../stock/log.ts";
-import { changeFields, headerField } from "../stock/state.ts";
+import { headerField, type StockEntry } from "../stock/log.ts";
+import { changeFields } from "../stock/state.ts";
 
 export interface ShownRequest {
   readonly user?: string | undefined;

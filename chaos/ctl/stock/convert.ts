@@ -20,6 +20,7 @@ import { writeRestored } from "../restore.ts";
 import { SnapshotError, SnapshotFile } from "../snapshot-file.ts";
 import { movedPath, stageMember } from "../staging.ts";
 import { readStockState, type StockState } from "./state.ts";
+import { requireNoV2Keys } from "./v2-keys.ts";
 
 export interface ConvertFlags {
   readonly dataDir: string;
@@ -27,6 +28,7 @@ export interface ConvertFlags {
   readonly name?: string;
   readonly initialCluster?: string;
   readonly dryRun?: boolean;
+  readonly dropV2Keys?: boolean;
 }
 
 const advice = [
@@ -52,6 +54,7 @@ export async function convert(flags: ConvertFlags): Promise<string> {
   try {
     file.checkIntegrity();
     const state = readStockState(file.database, { member: source, wal: stockLogOf(flags, source) });
+    requireNoV2Keys(state.v2Key, flags);
     const cluster = flags.initialCluster ?? state.initialCluster;
     const member = memberFlagsOf(flags, state, cluster);
     const walHome = flags.dryRun === true ? undefined : flags.walDir;
@@ -74,7 +77,7 @@ export async function convert(flags: ConvertFlags): Promise<string> {
       `Members: ${cluster}`,
       ...(flags.initialCluster === undefined ? state.remarks : []),
       ...advice,
-      `Learners and keys of API v2 are not converted. etcd's files are in ${files}.\n`,
+      `Learners are not converted. etcd's files are in ${files}.\n`,
     ].join("\n");
   } finally {
     file.close();

@@ -2,7 +2,7 @@
  * Reads the write-ahead log of a stock etcd. Each record has a length of 8 bytes, and a checksum that continues the one
  * of the record before it.
  */
-import { readdirSync, readFileSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { crc32c, hasEmptySector } from "../../../core/index.ts";
 import { ProtoFields } from "../proto-fields.ts";
@@ -26,6 +26,9 @@ export interface StockLog {
   /** Without those that a later leader replaced. */
   readonly entries: readonly StockEntry[];
 }
+
+/** The field of InternalRaftRequest that each request of API v3 has. Those of API v2 lack it. */
+export const headerField = 100;
 
 const recordTypes = { metadata: 1, entry: 2, checksum: 4, snapshot: 5 } as const;
 
@@ -60,6 +63,15 @@ export function readStockLog(directory: string, entries: StockEntry[] = []): Sto
 
 /** A term or an index in the name of one of etcd's files. */
 export const paddedHex = (number: number): string => number.toString(16).padStart(16, "0");
+
+/**
+ * @param directory the directory `snap`
+ * @returns the last Raft snapshot, with the store of API v2 in field 1 and its metadata in field 2; undefined: no such file
+ */
+export function readSnapFile({ snapshot }: StockLog, directory: string): ProtoFields | undefined {
+  const path = join(directory, `${paddedHex(snapshot.term)}-${paddedHex(snapshot.index)}.snap`);
+  return existsSync(path) ? new ProtoFields(readFileSync(path)).message(2) : undefined;
+}
 
 function* recordsOf(path: string, isLast: boolean): Generator<ProtoFields> {
   const bytes = readFileSync(path);

@@ -8,11 +8,11 @@ import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { hashSync } from "@node-rs/bcrypt";
 import { type LoggedRequest, type Request, utf8Decode } from "../../../core/index.ts";
-import type { BboltFile } from "../../../core/wire/bbolt/reader.ts";
 import { unaryCalls } from "../../../core/wire/calls.ts";
 import { ProtoFields } from "../proto-fields.ts";
-import { SnapshotError } from "../snapshot-file.ts";
-import { type LogPosition, paddedHex, readStockLog } from "./log.ts";
+import { type Buckets, SnapshotError } from "../snapshot-file.ts";
+import { headerField, type LogPosition, paddedHex, readStockLog } from "./log.ts";
+import { v2KeyOf } from "./v2-keys.ts";
 import { type StockMember, type StockVoters, votersOf } from "./voters.ts";
 
 export interface StockState extends StockVoters {
@@ -21,6 +21,8 @@ export interface StockState extends StockVoters {
   /** The end of the log. Of two logs, the one with the higher term is newer; in one term, the longer one. */
   readonly last: LogPosition;
   readonly logged: readonly LoggedRequest[];
+  /** One key of API v2, if there are any. */
+  readonly v2Key: string | undefined;
 }
 
 /**
@@ -29,7 +31,7 @@ export interface StockState extends StockVoters {
  * @throws SnapshotError if the files are incomplete
  */
 export function readStockState(
-  database: BboltFile,
+  database: Buckets,
   directories: { readonly member: string; readonly wal: string },
 ): StockState {
   if (!existsSync(directories.wal))
@@ -61,10 +63,11 @@ export function readStockState(
     ...votersOf(log, { members, appliedIndex, directory }),
     last: entries.findLast(({ index }) => index > snapshot.index) ?? snapshot,
     logged: tail.flatMap(({ isRequest, data }) => (isRequest ? requestsOf(new ProtoFields(data)) : [])),
+    v2Key: v2KeyOf(log, directory),
   };
 }
 
-function contentOf(database: BboltFile, bucket: string): ReadonlyMap<string, Buffer> {
+function contentOf(database: Buckets, bucket: string): ReadonlyMap<string, Buffer> {
   const content = new Map<string, Buffer>();
   database.scan(bucket, (key, value) => {
     content.set(utf8Decode(key), Buffer.from(value));
@@ -73,7 +76,6 @@ function contentOf(database: BboltFile, bucket: string): ReadonlyMap<string, Buf
   return content;
 }
 
-export const headerField = 100;
 /** The fields of InternalRaftRequest that change keys, leases, alarms or users. */
 export const changeFields = [
   [4, "put"],

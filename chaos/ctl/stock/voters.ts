@@ -3,10 +3,8 @@
  * it. The backend's bucket `members` only supplies names and URLs. Up to 3.5, etcd does not rely on that bucket, and it
  * can list members that left long ago, for example those of the cluster whose snapshot was restored.
  */
-import { existsSync, readFileSync } from "node:fs";
-import { join } from "node:path";
 import { ProtoFields } from "../proto-fields.ts";
-import { paddedHex, type StockEntry, type StockLog } from "./log.ts";
+import { readSnapFile, type StockEntry, type StockLog } from "./log.ts";
 
 /** A member in etcd's JSON. It has a name once it has started. */
 export interface StockMember {
@@ -79,13 +77,14 @@ function changeOf({ data }: StockEntry): { readonly type: number; readonly id: b
 }
 
 /** From 3.5 on, the log has the configuration of a snapshot. Before, only the file `TERM-INDEX.snap` has it. */
-function snapshotConfiguration({ snapshot }: StockLog, directory: string): Configuration | undefined {
+function snapshotConfiguration(log: StockLog, directory: string): Configuration | undefined {
+  const { snapshot } = log;
   if (snapshot.index === 0) return new Map();
   let state = snapshot.configuration;
   if (state.all(1).length === 0) {
-    const path = join(directory, `${paddedHex(snapshot.term)}-${paddedHex(snapshot.index)}.snap`);
-    if (!existsSync(path)) return undefined;
-    state = new ProtoFields(readFileSync(path)).message(2).message(2).message(1);
+    const file = readSnapFile(log, directory);
+    if (file === undefined) return undefined;
+    state = file.message(2).message(1);
   }
   const members = (field: number, isVoter: boolean) => state.integers(field).map((id) => [id, { isVoter }] as const);
   return new Map([...members(1, true), ...members(2, false)]);

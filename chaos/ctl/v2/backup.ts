@@ -5,7 +5,6 @@
 
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { readLog } from "../../../core/index.ts";
 import { messageOf } from "../../../core/text.ts";
 import { UsageError } from "../../../reports/exit-code.ts";
 import { closeEnvironment, openAt } from "../../member/backend/lmdb-environment.ts";
@@ -15,7 +14,8 @@ import { syncDirectory, syncFile } from "../../member/disk/sync.ts";
 import { readSegments } from "../../member/disk.ts";
 import { BackendError } from "../../member/start-error.ts";
 import { findLog } from "../inspect/log.ts";
-import { locate, metaNumber, withSource } from "../inspect/source.ts";
+import { locate, withSource } from "../inspect/source.ts";
+import { entriesAfter } from "../matching-log.ts";
 import { SnapshotError } from "../snapshot-file.ts";
 import { type Move, requireOutside, stageMember } from "../staging.ts";
 import { v2Error, v2Exit } from "./client.ts";
@@ -61,9 +61,8 @@ async function copyMember({ dataDir, backupDir, walDir, backupWalDir }: BackupFl
     const { memberDirectory, walDirectory } = staged;
     await copyBackend({ from: location.backend, to: join(memberDirectory, "snap", "db-1") });
     syncDirectory(join(memberDirectory, "snap"));
-    const appliedIndex = withSource(memberDirectory, (source) => metaNumber(source, "consistent_index"));
-    copyLog({ from: log, to: walDirectory }, appliedIndex);
     replaceFile(identityPathOf(memberDirectory), readFileSync(identityPathOf(location.memberDirectory), "utf8"));
+    copyLog({ from: log, to: walDirectory }, memberDirectory);
     staged.complete();
   });
 }
@@ -82,12 +81,14 @@ async function copyBackend({ from, to }: Move): Promise<void> {
   syncDirectory(to);
 }
 
-function copyLog({ from, to }: Move, appliedIndex: number): void {
+/** @param memberDirectory has the copy of the backend */
+function copyLog({ from, to }: Move, memberDirectory: string): void {
   const segments = readSegments(from);
-  const log = readLog(segments);
-  if (!log.ok || log.base.index > appliedIndex) {
-    const finding = log.ok ? "it was compacted during the copy" : (log.damage?.text ?? log.reason);
-    throw new SnapshotError(`cannot copy the log in ${from}: ${finding}; try again, or use etcdctl snapshot save`);
+  const entries = withSource(memberDirectory, (backend) => entriesAfter(backend, { memberDirectory, segments }));
+  if ("problem" in entries) {
+    throw new SnapshotError(
+      `cannot copy the log in ${from}: ${entries.problem}. If the member runs, try again, or use etcdctl snapshot save`,
+    );
   }
   for (const { name, bytes } of segments) writeFileSync(join(to, name), bytes, { mode: 0o600, flush: true });
   syncDirectory(to);

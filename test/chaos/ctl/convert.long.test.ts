@@ -82,6 +82,30 @@ describe.skipIf(whyNoStockEtcd !== undefined)("a conversion", () => {
     expect(stdout).toMatch(/^Member \w+ .*is left out: it has no name/m);
   });
 
+  test.each([100_000, 2])(
+    "leaves out keys of API v2 only on request, with a snapshot after %i entries",
+    async (count) => {
+      const cluster = await started({ members: 1, flags: [`--snapshot-count=${count}`, "--enable-v2"] });
+      const member = cluster.member("m1");
+      const body = new URLSearchParams({ value: "80" });
+      expect((await fetch(`${member.endpoint}/v2/keys/port`, { method: "PUT", body })).status).toBe(201);
+      for (let number = 0; number < 6; number++) await succeed(member, `put k${number} v`);
+      await member.kill();
+      const restored = join(cluster.directory, "restored");
+      const backend = join(member.dataDir, "member", "snap", "db");
+      for (const words of [
+        ["snapshot", "restore", backend, "--skip-hash-check", `--data-dir=${restored}`],
+        ["convert", `--data-dir=${member.dataDir}`],
+      ]) {
+        const { code, stderr } = await printedBy(() => etcdutl(words));
+        expect([code, readdirSync(member.dataDir)]).toEqual([1, ["member"]]);
+        expect(stderr).toMatch(/keys of API v2, such as "\/port".* --drop-v2-keys/);
+        expect(await printedBy(() => etcdutl([...words, "--drop-v2-keys"]))).toMatchObject({ code: 0 });
+      }
+      expect((await printedBy(() => etcdutl(["inspect", "keys", restored]))).stdout).toContain("k5");
+    },
+  );
+
   test("leaves out the members of the cluster whose snapshot etcd restored", async () => {
     const cluster = await started({ members: 3, linkFaults: false });
     const member = cluster.member("m1");

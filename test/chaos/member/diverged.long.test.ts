@@ -335,20 +335,6 @@ test("a member that cannot record its divergence says so, and its message still 
   await expectReadable(n1, spare, error);
 });
 
-test("a restore without --apply-log warns about the writes that only the log has", async () => {
-  const [n1, reader] = await machines();
-  n1.cluster = [...flagsOf([n1], "new"), "--backend-batch-interval=1h"];
-  await n1.start().logged(serves);
-  await n1.put("alone", 20);
-  await n1.kill();
-  const words = ["etcdutl", "snapshot", "restore", n1.data, "--skip-hash-check", "--data-dir", reader.data];
-  const restored = spawnSync(process.execPath, [join(root, "dist/faultline.js"), ...words], { encoding: "utf8" });
-  expect(restored.status).toBe(0);
-  expect(restored.stderr).toMatch(/"warn".*the last 20 writes are only in the log .* with --apply-log/);
-  await reader.start().logged(serves);
-  expect(await reader.count("alone")).toBe(0);
-});
-
 test("a member from `etcdutl snapshot restore` keeps its writes when the old members return", async () => {
   const { n1, n2, n3, spare } = await grownCluster();
   await Promise.all([n2.kill(), n3.kill()]);
