@@ -1,15 +1,16 @@
 /*
  * Reads etcd's configuration file (YAML or JSON) and returns flags as on the command line. Keys are flag names, except
- * for a few sections. An unknown key causes a warning; a value of the wrong type is an error that names key and line.
+ * for a few sections. A value of the wrong type is an error that names key and line. An unknown key causes a warning,
+ * but an error in a section about TLS, where the member would serve with less protection than the file asks for.
  */
 
 import { createRequire } from "node:module";
 import type * as Yaml from "yaml";
-import { unreachable } from "../../../core/index.ts";
+import { messageOf } from "../../../core/text.ts";
 import type { DecodedText } from "../../../core/wire/text-file.ts";
 import { readText } from "../../client/text-file.ts";
 import { nestingProblem } from "../../client/yaml-limits.ts";
-import { durationMs } from "./durations.ts";
+import { described, flagTextOf } from "./config-values.ts";
 import { refuse } from "./flag-error.ts";
 import { formProblem, type Given, goneWarning } from "./flag-sources.ts";
 import { type FlagName, flagTable, formerFlags, goneFlags, isFlagName } from "./flag-table.ts";
@@ -51,21 +52,38 @@ export function readConfigFile(path: string): FileRead {
 export function configOf(text: string, path: string): FileRead {
   const tooDeep = nestingProblem(yaml(), { path, text });
   if (tooDeep !== undefined) refuse(tooDeep);
-  const lines = new (yaml().LineCounter)();
-  const document = yaml().parseDocument(text, { lineCounter: lines, prettyErrors: false });
+  const lineCounter = new (yaml().LineCounter)();
+  // With this schema, each scalar but null stays a text. config-values.ts reads it by the kind of its flag.
+  const options = { schema: "failsafe", customTags: ["null" as const], merge: true, lineCounter, prettyErrors: false };
+  const document = yaml().parseDocument(text, options);
+  const placeAt = (offset: number): string => `${path}:${lineCounter.linePos(offset).line}`;
   const [broken] = document.errors;
-  if (broken !== undefined) refuse(`${path}:${lines.linePos(broken.pos[0]).line}: ${broken.message}`);
-  const reader = new FileReader(path, lines);
-  const { contents } = document;
-  if (yaml().isMap(contents)) reader.readTop(contents);
-  else if (!(contents === null || (yaml().isScalar(contents) && contents.value === null))) {
-    refuse(`${path}:1: a configuration file must be a map`);
+  if (broken !== undefined) refuse(`${placeAt(broken.pos[0])}: ${broken.message}`);
+  let content: unknown;
+  try {
+    content = document.toJS({ mapAsMap: true });
+  } catch (error) {
+    refuse(`${path}: ${messageOf(error)}`);
   }
+  const reader = new FileReader((keys) => placeAt(offsetOf(document.contents, keys) ?? 0));
+  if (content instanceof Map) reader.readTop(content);
+  else if (content !== null) refuse(`${path}:1: a configuration file must be a map`);
   return reader;
 }
 
+/** For messages: where the last of these nested keys stands. For one that an alias brings, the key around it. */
+function offsetOf(node: unknown, [key, ...inner]: readonly string[]): number | undefined {
+  const { isMap, isScalar } = yaml();
+  for (const pair of isMap(node) ? node.items : []) {
+    if (isScalar(pair.key) && pair.key.value === key) return offsetOf(pair.value, inner) ?? pair.key.range?.[0];
+  }
+  return undefined;
+}
+
+type Section = { readonly [key: string]: FlagName | "no effect" };
+
 /** Sections of the file, with the flag for each key. */
-const sections: { readonly [section: string]: { readonly [key: string]: FlagName | "no effect" } } = {
+const sections: { readonly [section: string]: Section } = {
   "client-transport-security": {
     "cert-file": "cert-file",
     "key-file": "key-file",
@@ -109,126 +127,74 @@ const sectionOf: ReadonlyMap<string, string> = new Map(
     .flatMap(([section, keys]) => Object.values(keys).map((flag): [string, string] => [flag, section])),
 );
 
-/** Flags that are lists in the file too. All others are one string with commas. */
-const listedFlags: readonly string[] = [
-  "log-outputs",
-  "cipher-suites",
-  "client-cert-allowed-hostname",
-  "peer-cert-allowed-cn",
-  "peer-cert-allowed-hostname",
-];
+const isAboutTls = (section: string): boolean => section !== "socket-options";
 
 class FileReader implements FileRead {
   readonly given: Given = new Map();
   readonly warnings: string[] = [];
   readonly ignored: IgnoredKey[] = [];
-  readonly #path: string;
-  readonly #lines: Yaml.LineCounter;
+  readonly #placeOf: (keys: readonly string[]) => string;
 
-  constructor(path: string, lines: Yaml.LineCounter) {
-    this.#path = path;
-    this.#lines = lines;
+  constructor(placeOf: (keys: readonly string[]) => string) {
+    this.#placeOf = placeOf;
   }
 
-  readTop(map: Yaml.YAMLMap): void {
-    for (const pair of map.items) {
-      const key = keyOf(pair);
-      const section = sections[key];
-      const place = this.#placeOf(pair);
-      const name = formerFlags[key] ?? key;
-      if (section !== undefined) this.#readSection(key, section, pair);
-      else if (sectionOf.has(name)) {
-        this.#ignore({ place, key, why: `it belongs to section ${sectionOf.get(name)}` });
-      } else if (Object.hasOwn(goneFlags, key)) {
-        if (!isNull(pair.value)) this.warnings.push(`${place}: ${goneWarning(key, scalarText(pair.value))}`);
-      } else if (!isFlagName(name) || name === "config-file") {
-        this.#ignore({ place, key, why: "unknown key" });
-      } else this.#take(name, key, pair);
-    }
-  }
-
-  #readSection(section: string, keys: { readonly [key: string]: FlagName | "no effect" }, pair: Yaml.Pair): void {
-    if (isNull(pair.value)) return;
-    if (!yaml().isMap(pair.value)) {
-      refuse(`${this.#placeOf(pair)}: "${section}" must be a map, not ${described(pair.value)}`);
-      return;
-    }
-    for (const inner of pair.value.items) {
-      const key = keyOf(inner);
-      const name = Object.hasOwn(keys, key) ? keys[key] : undefined;
-      if (name === undefined) {
-        this.#ignore({ place: this.#placeOf(inner), key: `${section}.${key}`, why: "unknown key" });
-      } else if (name !== "no effect") this.#take(name, `${section}.${key}`, inner);
-    }
-  }
-
-  #ignore(ignored: IgnoredKey): void {
-    this.ignored.push(ignored);
-    this.warnings.push(`${ignored.place}: "${ignored.key}" is ignored: ${ignored.why}`);
-  }
-
-  #take(name: FlagName, key: string, pair: Yaml.Pair): void {
-    if (isNull(pair.value)) return;
-    const text = this.#textOf(name, pair);
-    const wrong = (what: string): never => refuse(`${this.#placeOf(pair)}: "${key}" ${what}`);
-    if (typeof text !== "string") wrong(text.problem);
-    else {
-      if (this.given.has(name)) wrong(`is given twice: it is another name of --${name}`);
-      const isState = name === "initial-cluster-state";
-      if (isState && text !== "new" && text !== "existing") wrong(`is wrong: unexpected clusterState "${text}"`);
-      const problem = formProblem(name, text);
-      if (problem !== undefined) wrong(`has the value "${text}": ${problem}`);
-      this.given.set(name, text);
-    }
-  }
-
-  /** Converts a value to the form of the command line. */
-  #textOf(name: FlagName, { value: node }: Yaml.Pair): string | { readonly problem: string } {
-    const value: unknown = yaml().isScalar(node) ? node.value : undefined;
-    const must = (what: string): { readonly problem: string } => ({
-      problem: `must be ${what}, not ${described(node)}`,
-    });
-    switch (flagTable[name].kind) {
-      case "switch":
-        return typeof value === "boolean" ? String(value) : must("true or false");
-      case "whole":
-        return Number.isSafeInteger(value) ? String(value) : must("an integer");
-      case "duration":
-        // Nanoseconds; etcd accepts nothing else here.
-        if (Number.isSafeInteger(value)) return `${value}ns`;
-        return typeof value === "string" && durationMs(value) !== undefined
-          ? value
-          : must("an integer number of nanoseconds or a duration such as 10s");
-      case "list":
-        if (yaml().isSeq(node) && listedFlags.includes(name)) {
-          const items = node.items.map((item) => (yaml().isScalar(item) ? item.value : undefined));
-          return items.every((item) => typeof item === "string") ? items.join(",") : must("a list of strings");
+  readTop(map: ReadonlyMap<unknown, unknown>): void {
+    for (const [written, value] of map) {
+      const key = String(written);
+      const section = Object.hasOwn(sections, key) ? sections[key] : undefined;
+      const name = (Object.hasOwn(formerFlags, key) ? formerFlags[key] : undefined) ?? key;
+      const home = sectionOf.get(name);
+      if (section !== undefined) this.#readSection(key, section, value);
+      else if (home !== undefined) {
+        if (value !== null && isAboutTls(home)) {
+          const inner = Object.entries(sections[home] ?? {}).find(([, flag]) => flag === name)?.[0];
+          this.#refuse([key], `has no effect here; write it as "${inner}" in the section ${home}`);
         }
-        return typeof value === "string" ? value : must("one string with comma-separated items");
-      case "text":
-        return typeof value === "string" ? value : must("a string (use quotes)");
-      default:
-        return unreachable(flagTable[name].kind);
+        this.#ignore([key], `it belongs to section ${home}`);
+      } else if (Object.hasOwn(goneFlags, key)) {
+        // A tool that writes YAML 1.1 turns `proxy: off` into false.
+        const text = value === "false" ? "off" : String(value);
+        if (value !== null) this.warnings.push(`${this.#placeOf([key])}: ${goneWarning(key, text)}`);
+      } else if (!isFlagName(name) || name === "config-file") this.#ignore([key], "unknown key");
+      else this.#take(name, [key], value);
     }
   }
 
-  #placeOf({ key }: Yaml.Pair): string {
-    const range = yaml().isScalar(key) ? key.range : undefined;
-    return `${this.#path}:${range === undefined || range === null ? 1 : this.#lines.linePos(range[0]).line}`;
+  #readSection(section: string, flags: Section, map: unknown): void {
+    if (map === null) return;
+    if (!(map instanceof Map)) this.#refuse([section], `must be a map, not ${described(map)}`);
+    for (const [written, value] of map) {
+      const key = String(written);
+      const name = Object.hasOwn(flags, key) ? flags[key] : undefined;
+      if (name === "no effect") continue;
+      if (name !== undefined) this.#take(name, [section, key], value);
+      else if (isAboutTls(section)) {
+        this.#refuse([section, key], `is unknown; remove it, or use one of: ${Object.keys(flags).join(", ")}`);
+      } else this.#ignore([section, key], "unknown key");
+    }
   }
-}
 
-/** A boolean `off` of YAML 1.1 may be written without quotes. */
-const scalarText = (node: unknown): string => {
-  const value: unknown = yaml().isScalar(node) ? node.value : undefined;
-  return value === false ? "off" : String(value);
-};
-const keyOf = ({ key }: Yaml.Pair): string => (yaml().isScalar(key) ? String(key.value) : "");
-const isNull = (node: unknown): boolean => node === null || (yaml().isScalar(node) && node.value === null);
+  #ignore(keys: readonly string[], why: string): void {
+    const [place, key] = [this.#placeOf(keys), keys.join(".")];
+    this.ignored.push({ place, key, why });
+    this.warnings.push(`${place}: "${key}" is ignored: ${why}`);
+  }
 
-function described(node: unknown): string {
-  if (yaml().isSeq(node)) return "a list";
-  if (yaml().isMap(node)) return "a map";
-  const value: unknown = yaml().isScalar(node) ? node.value : node;
-  return typeof value === "string" ? `the string "${value}"` : `${typeof value} ${String(value)}`;
+  #refuse(keys: readonly string[], what: string): never {
+    return refuse(`${this.#placeOf(keys)}: "${keys.join(".")}" ${what}`);
+  }
+
+  #take(name: FlagName, keys: readonly string[], value: unknown): void {
+    if (value === null) return;
+    const text = flagTextOf(name, value);
+    if (typeof text !== "string") this.#refuse(keys, text.problem);
+    if (this.given.has(name)) this.#refuse(keys, `is given twice: it is another name of --${name}`);
+    if (name === "initial-cluster-state" && text !== "new" && text !== "existing") {
+      this.#refuse(keys, `is wrong: unexpected clusterState "${text}"`);
+    }
+    const problem = formProblem(name, text);
+    if (problem !== undefined) this.#refuse(keys, `has the value "${text}": ${problem}`);
+    this.given.set(name, text);
+  }
 }

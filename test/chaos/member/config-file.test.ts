@@ -73,33 +73,72 @@ describe("keys", () => {
   });
 
   test("that are unknown are ignored with a warning that names the line", () => {
-    expect(warnings("name: m\nno-such: 1\npeer-transport-security:\n  ca: x\n")).toEqual([
-      'f.yml:2: "no-such" is ignored: unknown key',
-      'f.yml:4: "peer-transport-security.ca" is ignored: unknown key',
+    expect(warnings("name: m\nconstructor: 1\nsocket-options:\n  reuse: x\nsocket-reuse-port: true\n")).toEqual([
+      'f.yml:2: "constructor" is ignored: unknown key',
+      'f.yml:4: "socket-options.reuse" is ignored: unknown key',
+      'f.yml:5: "socket-reuse-port" is ignored: it belongs to section socket-options',
     ]);
-    expect(warnings("cert-file: c\n")).toEqual([
-      'f.yml:1: "cert-file" is ignored: it belongs to section client-transport-security',
-    ]);
+  });
+
+  test("may come from an alias or a merge key; a key of the section itself wins", () => {
+    const peer = "peer-transport-security: &tls\n  cert-file: &name c\n  client-cert-auth: true\n";
+    const ofPeer = { "peer-cert-file": "c", "peer-client-cert-auth": "true" };
+    const both = { ...ofPeer, "cert-file": "c", "client-cert-auth": "true" };
+    expect(given(`${peer}name: *name`)).toEqual({ ...ofPeer, name: "c" });
+    expect(given(`${peer}client-transport-security: *tls`)).toEqual(both);
+    expect(given(`${peer}client-transport-security:\n  <<: *tls\n  cert-file: d`)).toEqual({
+      ...both,
+      "cert-file": "d",
+    });
+    expect(given("<<: [{name: a}, {name: b, data-dir: d}]")).toEqual({ name: "a", "data-dir": "d" });
+  });
+
+  test.each([
+    ["enable-pprof", "no", "false"],
+    ["enable-pprof", "On", "true"],
+    ["quota-backend-bytes", "8_589_934_592", "8589934592"],
+    ["quota-backend-bytes", "8.589934592e+09", "8589934592"],
+    ["max-txn-ops", "0x400", "1024"],
+    ["grpc-keepalive-timeout", "20_000_000_000", "20000000000ns"],
+    ...["no", "e1", "007", "1.10", "2027-01-08"].map((text) => ["name", text, text]),
+  ])("read a value by the kind of the flag: %s: %s", (key, text, expected) => {
+    expect(given(`${key}: ${text}`)).toEqual({ [key]: expected });
   });
 });
 
 describe("refusals", () => {
   test("a value of the wrong type is named with its key and line", () => {
     expect(refusal("name: m\nheartbeat-interval: fast\n")).toBe(
-      'f.yml:2: "heartbeat-interval" must be an integer, not the string "fast"',
+      'f.yml:2: "heartbeat-interval" must be an integer, not "fast"',
     );
-    expect(refusal("pre-vote: 'yes'\n")).toBe('f.yml:1: "pre-vote" must be true or false, not the string "yes"');
-    expect(refusal("auto-compaction-retention: 1\n")).toBe(
-      'f.yml:1: "auto-compaction-retention" must be a string (use quotes), not number 1',
-    );
+    expect(refusal("pre-vote: maybe\n")).toBe('f.yml:1: "pre-vote" must be true or false, not "maybe"');
+    expect(refusal("name: {a: b}\n")).toBe('f.yml:1: "name" must be a string, not a map');
+    expect(refusal("max-txn-ops: 0100\n")).toContain("must be written without a leading zero");
+    expect(refusal("snapshot-count: 10.000\n")).toContain("must be an integer");
     expect(refusal("listen-peer-urls: [http://127.0.0.1:1]\n")).toBe(
       'f.yml:1: "listen-peer-urls" must be one string with comma-separated items, not a list',
     );
     expect(refusal("client-transport-security: yes\n")).toBe(
-      'f.yml:1: "client-transport-security" must be a map, not the string "yes"',
+      'f.yml:1: "client-transport-security" must be a map, not "yes"',
     );
     expect(refusal("watch-progress-notify-interval: soon\n")).toContain("f.yml:1:");
     expect(refusal("initial-cluster-state: old\n")).toContain('unexpected clusterState "old"');
+  });
+
+  test("a setting of TLS that would have no effect is named with the remedy", () => {
+    expect(refusal("name: m\npeer-transport-security:\n  client-cert-oath: true\n")).toMatch(
+      /^f\.yml:3: "peer-transport-security.client-cert-oath" is unknown; remove it, or use one of: .*client-cert-auth/,
+    );
+    expect(refusal("peer-transport-security: &tls\n  allowed-cn: [m]\nclient-transport-security: *tls")).toContain(
+      'f.yml:3: "client-transport-security.allowed-cn" is unknown',
+    );
+    expect(refusal("peer-client-cert-auth: true\n")).toBe(
+      'f.yml:1: "peer-client-cert-auth" has no effect here; write it as "client-cert-auth" in the section peer-transport-security',
+    );
+  });
+
+  test("an alias without its anchor is named", () => {
+    expect(refusal("name: *absent\n")).toMatch(/^f\.yml: Unresolved alias .*: absent$/);
   });
 
   test("invalid YAML is reported with its line", () => {
