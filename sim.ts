@@ -1,9 +1,10 @@
 /*
- * The entry point "faultline/sim": runs a program that uses an etcd client under faults (entry/manual/javascript-clients.md), or
- * a scenario (entry/manual/scenarios.md). This file joins the simulator with real processes and reports, which sim/ does not import. Each is loaded on demand.
+ * The entry point "faultline/sim": runs a program that uses an etcd client under faults (entry/manual/javascript-clients.md),
+ * a scenario (entry/manual/scenarios.md), or kept plans (entry/manual/ci.md). This file joins the simulator with real
+ * processes and reports, which sim/ does not import. Each is loaded on demand.
  */
 
-import type { RunScenarioOptions, ScenarioRun } from "./entry/scenario/types.ts";
+import type { ReplayedRun, ReplayOptions, RunScenarioOptions, ScenarioRun } from "./entry/scenario/types.ts";
 import { currentTest, repeatOf, type TestName } from "./reports/explain/program/current-test.ts";
 import type { Scenario } from "./scenarios/plan/scenario.ts";
 import type { SimulateOptions } from "./sim/program/options.ts";
@@ -31,7 +32,16 @@ export type {
   Simulation,
   SpawnOptions,
 } from "./sim/program/simulation.ts";
-export type { Program, RunScenarioOptions, ScenarioRun, SimulatedRun, SimulatedRuns, SimulateOptions };
+export type {
+  Program,
+  ReplayedRun,
+  ReplayOptions,
+  RunScenarioOptions,
+  ScenarioRun,
+  SimulatedRun,
+  SimulatedRuns,
+  SimulateOptions,
+};
 
 type SimulateAs = (test: TestName) => typeof simulate;
 
@@ -103,4 +113,29 @@ export async function runScenario(
   options: RunScenarioOptions = {},
 ): Promise<ScenarioRun[]> {
   return (await import("./entry/scenario/run-scenario.ts")).runScenario(scenario, options);
+}
+
+/**
+ * Runs a kept plan, as `faultline replay` does. If it shows no failure, further schedules of it follow, because an edit of
+ * the program can move the moment of its bug. A failed run is no error, so assert on the result.
+ *
+ * @example
+ * expect(await replayPlan("test/stale-read.json")).toHold();
+ * @param path a plan file, or the directory of a run
+ * @throws Error when an argument is wrong, or when the plan cannot run
+ */
+export async function replayPlan(path: string, options: ReplayOptions = {}): Promise<ReplayedRun> {
+  return (await import("./entry/scenario/replay.ts")).replayPlan(path, options);
+}
+
+/**
+ * Gives each plan in a directory of `faultline sim --known` to {@link replayPlan}. It does not change the directory.
+ *
+ * @example
+ * expect(await replayKnown("known")).toHold();
+ * @returns for each failure, the run of its smallest plan, and then those of its original plans
+ * @throws Error also when the directory has no plan
+ */
+export async function replayKnown(directory: string, options: ReplayOptions = {}): Promise<ReplayedRun[]> {
+  return (await import("./entry/scenario/replay.ts")).replayKnown(directory, options);
 }

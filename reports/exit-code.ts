@@ -12,6 +12,9 @@ export class UsageError extends Error {
   override readonly name = "UsageError";
 }
 
+/** The message of such an error has its cause and its remedy. */
+const errorsOfMachine = ["HostError", "ClusterError", "ToolProblem", "OutputProblem"];
+
 /** Returns the exit code for an error, and prints the error unless commander has printed it. */
 export function exitCodeOf(error: unknown): number {
   // Errors are recognized by their codes and names, because each bundle has its own copy of their classes.
@@ -22,9 +25,31 @@ export function exitCodeOf(error: unknown): number {
     process.stderr.write(`faultline: ${error.message}\n`);
     return exitCodes.usage;
   }
-  const explained = error instanceof Error && error.name === "HostError" ? error.message : nativeLibraryProblem(error);
+  const explained =
+    error instanceof Error && errorsOfMachine.includes(error.name) ? error.message : nativeLibraryProblem(error);
   process.stderr.write(`faultline: ${explained ?? `internal error\n${stacksOf(error)}`}\n`);
   return exitCodes.broken;
+}
+
+/**
+ * Handles an error that follows the verdict of a command, such as a full disk. A violation must still be printed and decide
+ * the exit code, so the error is then only printed.
+ */
+export function throwUnlessViolated(verdict: string, error: unknown): void {
+  if (verdict !== "violated") throw error;
+  exitCodeOf(error);
+}
+
+/** Writes the results of a command. Returns undefined after an error that {@link throwUnlessViolated} has printed. */
+export async function afterVerdict<Result>(
+  verdict: string,
+  write: () => Result | Promise<Result>,
+): Promise<Result | undefined> {
+  try {
+    return await write();
+  } catch (error) {
+    return void throwUnlessViolated(verdict, error);
+  }
 }
 
 const stacksOf = (error: unknown): string =>

@@ -15,7 +15,6 @@ import type { RunSink, Stage } from "../../reports/campaign/world.ts";
 import { newCommand, runVerb } from "../../reports/cli/command.ts";
 import { defaultOut, flag } from "../../reports/cli/flags.ts";
 import { chooseRuns, countOf, rangeFrom, rangeText, requireAtMost, type SeedRange } from "../../reports/cli/seeds.ts";
-import { exitCodes } from "../../reports/exit-code.ts";
 import { madeFaultsText } from "../../reports/explain/account-text.ts";
 import type { JudgedCampaign } from "../../reports/explain/campaign/campaign.ts";
 import { groupBy } from "../../reports/explain/groups.ts";
@@ -77,7 +76,6 @@ async function mainJob(given: Flags): Promise<number> {
   const interruption = new Interruption();
   const { signal } = interruption;
   const counter = new CoverageCounter([]);
-  let isViolated = false;
   try {
     const target = parseTarget("faultline");
     assert(!("problem" in target), "Faultline's member is a target");
@@ -92,14 +90,10 @@ async function mainJob(given: Flags): Promise<number> {
       verbose: flags.verbose,
       viewsDrills: true,
       coverage: () => counter.coverage,
-      view: ({ campaign }) => {
-        isViolated = campaign.judgement.verdict === "violated";
-        return [...linesOfDrills(campaign), ...details([tableOf(campaign)])];
-      },
+      view: ({ campaign }) => [...linesOfDrills(campaign), ...details([tableOf(campaign)])],
     });
   } catch (error) {
-    const code = exitCodeOfDrillError(error, signal);
-    return isViolated ? exitCodes.failed : code;
+    return exitCodeOfDrillError(error, signal);
   } finally {
     interruption.close();
   }

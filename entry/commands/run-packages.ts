@@ -7,7 +7,7 @@ import { Interruption } from "../../chaos/cluster/process/interruption.ts";
 import type { RunFlags } from "../../chaos/program/commands/options.ts";
 import { linesOfProgramEnding } from "../../reports/campaign/ending.ts";
 import type { JsonOutput } from "../../reports/campaign/json-output.ts";
-import { exitCodeOf, exitCodes, UsageError } from "../../reports/exit-code.ts";
+import { afterVerdict, exitCodeOf, exitCodes, UsageError } from "../../reports/exit-code.ts";
 import { type JudgedCampaign, judgeCampaign } from "../../reports/explain/campaign/campaign.ts";
 import type { ListedRun } from "../../reports/explain/campaign/causes.ts";
 import { shown } from "../../reports/explain/screen.ts";
@@ -53,9 +53,13 @@ export async function runPackages(job: PackagesJob): Promise<number> {
   if (packages === undefined) return exitCodes.interrupted;
   const results = new Map<string, PackageResult>();
   const tested = [...packages.values()].filter(({ hasTests }) => hasTests);
+  const verdictSoFar = (): string =>
+    results.values().some(({ word }) => word === "violated") ? "violated" : "unknown";
   for (const { written } of tested) {
     say(`package  ${written}`);
-    const result = await resultOf(written, () => job.runOne(written, tested.length === 1));
+    const runOne = (): Promise<Ended> => job.runOne(written, tested.length === 1);
+    const result = await afterVerdict(verdictSoFar(), () => resultOf(written, runOne));
+    if (result === undefined) break;
     results.set(written, result);
     if (result.wasInterrupted) break;
   }
@@ -73,12 +77,12 @@ export async function runPackages(job: PackagesJob): Promise<number> {
   for (const written of withoutTests) say(`no tests ${written}`);
   for (const [written, { word, untested }] of results)
     say(`${word.padEnd(8)} ${written}${word === noCall ? `: ${untested[0]?.reason}` : ""}`);
-  const page = writeCampaign(flags.out, campaign);
+  const page = await afterVerdict(verdictSoFar(), () => writeCampaign(flags.out, campaign));
   if (flags.json) job.json.conclude("packages", campaign.judgement, page);
   for (const line of shown(linesOfProgramEnding(campaign, { page }), flags.verbose)) say(line);
   if (all.length > 0 && all.every(({ word }) => word === noCall))
     throw new UsageError(`no test of ${patterns.join(" ")} has called the store; tests find it in $ETCD_ENDPOINTS`);
-  if (all.some(({ word }) => word === "violated")) return exitCodes.failed;
+  if (verdictSoFar() === "violated") return exitCodes.failed;
   return Math.max(exitCodeOfJudgement(campaign.judgement), ...all.map(({ code }) => code));
 }
 

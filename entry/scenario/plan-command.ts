@@ -4,7 +4,7 @@
  */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
@@ -12,6 +12,7 @@ import { commandFile } from "../../reports/cli/bundles.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
 import { serialisePlan } from "../../scenarios/plan/plan-format.ts";
 import { isRecord } from "../../scenarios/shape.ts";
+import type { ReplayResult } from "../../sim/commands/replay-command.ts";
 
 /** What a command has left. */
 export interface KeptRun {
@@ -24,20 +25,38 @@ export interface KeptRun {
  * @param words the command and its flags. The path of the plan follows them
  * @throws Error with the command's message if it keeps no run
  */
-export async function runPlanCommand(
+export function runPlanCommand(
   words: readonly string[],
   plan: Plan,
   signal: AbortSignal | undefined,
 ): Promise<KeptRun> {
-  const folder = mkdtempSync(join(tmpdir(), "faultline-plan-"));
-  try {
-    const file = join(folder, "plan.json");
+  return withTemporaryFile("plan.json", async (file) => {
     writeFileSync(file, serialisePlan(plan));
     const [output, printed] = await outputsOf([...words, file, "--json"], signal);
     const result: unknown = JSON.parse(output.split("\n").find((line) => line.startsWith("{")) ?? "{}");
     const directory = isRecord(result) ? result["run"] : undefined;
     if (typeof directory !== "string") throw new Error(`faultline ${words[0]} gave no result:\n${printed}`);
     return { directory, printed };
+  });
+}
+
+/** @param words the arguments of `faultline replay` @throws Error with the command's message if it has no verdict */
+export function runReplayCommand(
+  words: readonly string[],
+  signal: AbortSignal | undefined,
+): Promise<ReplayResult & Pick<KeptRun, "printed">> {
+  return withTemporaryFile("result.json", async (file) => {
+    const [, printed] = await outputsOf(["replay", "--result-file", file, ...words], signal);
+    if (!existsSync(file)) throw new Error(`faultline replay gave no result:\n${printed}`);
+    const result: ReplayResult = JSON.parse(readFileSync(file, "utf8"));
+    return { ...result, printed };
+  });
+}
+
+async function withTemporaryFile<Result>(name: string, use: (file: string) => Promise<Result>): Promise<Result> {
+  const folder = mkdtempSync(join(tmpdir(), "faultline-plan-"));
+  try {
+    return await use(join(folder, name));
   } finally {
     rmSync(folder, { recursive: true });
   }

@@ -1,5 +1,5 @@
 /*
- * Validates the arguments of `runScenario`, and generates its plans. A seed has the same plan as on the command line.
+ * Validates the arguments of `runScenario` and of replays, and generates plans. A seed has the same plan as on the command line.
  */
 
 import { seededRandom } from "../../chaos/member/random.ts";
@@ -27,7 +27,7 @@ import { planOf } from "../../sim/cluster/runner.ts";
 import { whyNotOnGuests } from "../../sim/guest/world/profile.ts";
 import { plannedFaultShape } from "../../sim/program/fault-shapes.ts";
 import { isGenerated, membersOfGenerated } from "../../sim/program/properties/generated.ts";
-import type { RunScenarioOptions } from "./types.ts";
+import type { ReplayOptions, RunScenarioOptions } from "./types.ts";
 
 const signal: Shape = (value, place) =>
   value instanceof AbortSignal
@@ -49,6 +49,16 @@ const optionsShape = objectOf({}, {
   out: name,
   signal,
 } satisfies { readonly [Field in keyof RunScenarioOptions]-?: Shape });
+
+const replayOptionsShape = objectOf({}, { target: name, out: name, signal } satisfies {
+  readonly [Field in keyof ReplayOptions]-?: Shape;
+});
+
+/** @throws TypeError that names the wrong argument */
+export function requireReplayArguments(path: string, options: ReplayOptions): void {
+  requireShape(name, path, "path");
+  requireShape(replayOptionsShape, options, "options");
+}
 
 const generateDrill: Generate = (scenario, seed) =>
   generatePlan(scenario, { seed, random: seededRandom(String(seed)), world: "real" });

@@ -20,7 +20,7 @@ import { isMemberFault } from "../../scenarios/program/faults.ts";
 import type { RunResult } from "../../scenarios/run.ts";
 import { runPlan } from "../../sim/cluster/runner.ts";
 import { isGenerated } from "../../sim/program/properties/generated.ts";
-import { type KeptRun, runPlanCommand } from "./plan-command.ts";
+import { runPlanCommand } from "./plan-command.ts";
 import { plansOf, requireOptions } from "./plans.ts";
 import type { SimulatedStore } from "./simulated-store.ts";
 import type { RunScenarioOptions, ScenarioRun } from "./types.ts";
@@ -107,9 +107,13 @@ async function drilled(
   return resultOf(readRun(kept.directory).run, kept);
 }
 
-function resultOf(run: Run, kept: KeptRun | undefined): ScenarioRun {
+/** @param kept what a command has printed about the run, and where it has kept it */
+export function resultOf(
+  run: Run,
+  kept: { readonly directory: string | undefined; readonly printed: string } | undefined,
+): ScenarioRun {
   const { scenario, seed, world, verdict, checks, history, untested = [], digest } = run;
-  const report = kept && join(kept.directory, "report.html");
+  const report = kept?.directory && join(kept.directory, "report.html");
   return {
     scenario,
     seed,

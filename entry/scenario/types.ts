@@ -1,5 +1,5 @@
 /*
- * The options and the result of `runScenario`.
+ * The options and the results of `runScenario`, `replayPlan` and `replayKnown`.
  */
 import type { CheckResult, VerdictWord } from "../../scenarios/check/verdict.ts";
 import type { Untested } from "../../scenarios/findings/untested.ts";
@@ -43,4 +43,22 @@ export interface ScenarioRun {
   readonly report: string | undefined;
   /** For a failed run: its steps and the command that repeats it, as the command line prints them. */
   readonly failure: string | undefined;
+}
+
+/** The second argument of `replayPlan` and `replayKnown`. */
+export interface ReplayOptions {
+  /** The server or the folder, as in `--target`. Default: that of the plan. */
+  readonly target?: string;
+  /** The directory for failed runs. Default: "reports/out". */
+  readonly out?: string;
+  /** Ends the replay early. The promise is then rejected. */
+  readonly signal?: AbortSignal;
+}
+
+/** The run of a kept plan: the first of its schedules that fails, or else one that holds. */
+export interface ReplayedRun extends ScenarioRun {
+  /** The path of the plan. */
+  readonly plan: string;
+  /** The number of schedules that have run. It is 1 if the plan fails at once, or repeats its recorded run exactly. */
+  readonly schedules: number;
 }

@@ -1,6 +1,7 @@
 /*
  * The campaign of `faultline sim`, `drill` and `all`: it runs its stages, shrinks one run of each cause, and writes the
- * results. After Ctrl-C, at its time limit or after an error, it still reports the runs so far.
+ * results. After Ctrl-C, at its time limit or after an error, it still reports the runs so far, and a violation among
+ * them decides the exit code.
  */
 
 import { basename } from "node:path";
@@ -12,7 +13,7 @@ import { Progress } from "../cli/command.ts";
 import { commitOf } from "../cli/commit.ts";
 import { defaultOut } from "../cli/flags.ts";
 import type { Shard } from "../cli/shard.ts";
-import { exitCodes } from "../exit-code.ts";
+import { exitCodes, throwUnlessViolated } from "../exit-code.ts";
 import { type JudgedCampaign, judgeCampaign } from "../explain/campaign/campaign.ts";
 import type { Coverage } from "../explain/campaign/coverage.ts";
 import { listedRunsMax } from "../explain/campaign/totals.ts";
@@ -85,7 +86,7 @@ export interface CampaignResult {
   readonly page: string | undefined;
 }
 
-/** @returns the exit code @throws the error of a stage, after the report of the runs before it */
+/** @returns the exit code @throws the error of a stage, after the report of the runs before it, unless one of them is violated */
 export const runCampaign = (order: CampaignOrder): Promise<number> => new Campaign(order).run();
 
 class Campaign {
@@ -100,6 +101,8 @@ class Campaign {
   readonly #cutOff: Untested[] = [];
   #longestRunMs: number | undefined;
   #hasSearched = false;
+  /** All stages have ended, and neither a signal nor an error has ended one early. */
+  #isFinished = false;
   #longerSearch: string | undefined;
   #error: { readonly thrown: unknown } | undefined;
 
@@ -114,7 +117,7 @@ class Campaign {
       Math.ceil(listedRunsMax / (shard?.count ?? 1)),
       order.verbose,
     );
-    // An interrupted campaign writes no new file. The file of an earlier one would then be merged as its result.
+    // A campaign that is killed may write no new file. The file of an earlier one would then be merged as its result.
     if (shard !== undefined) removeBlob(shard.blob);
   }
 
@@ -127,30 +130,26 @@ class Campaign {
     const wasInterrupted = signal.aborted && !isTimeUp(signal);
     for (const run of timeLimitOf(signal)?.cutRuns ?? []) this.#cutOff.push(entryOfCutRun(run, this.#longestRunMs));
     if (isTimeUp(signal) && !this.#hasSearched) this.#cutOff.push(searchWithoutRun);
+    this.#isFinished = !wasInterrupted && this.#error === undefined;
     // A job that is killed while it shrinks must not count as a missing shard.
-    if (!wasInterrupted && this.#counts.failed + this.#counts.undecided > 0)
-      await this.#unlessBroken(() => this.#writeShard());
+    if (this.#counts.failed + this.#counts.undecided > 0) this.#attempt(() => this.#writeShard());
     await this.#unlessBroken(async () => {
       this.#cutOff.push(...(await shrinkCauses(this.#list, { ...this.#order, progress: this.#progress })));
     });
     const campaign = this.#judge(wasInterrupted);
-    const notes: Line[] = [];
-    let page: string | undefined;
-    try {
-      page = this.#writeResults(campaign, runsMs, notes);
-    } catch (thrown) {
-      this.#error ??= { thrown };
-    }
+    const { verdict } = campaign.judgement;
+    const { page, notes } = this.#writeResults(campaign, runsMs);
     // A shard without any seed has done all that it was asked to do.
     const isIdle = shard !== undefined && campaign.planned === 0 && !campaign.isSearch && !wasInterrupted;
     const hasEndedEarly = this.#error !== undefined || (this.#counts.done < this.#askedRuns && !isTimeUp(signal));
-    if (this.#order.json) this.#json.end(isIdle || hasEndedEarly ? undefined : campaign.judgement, page);
+    const lacksVerdict = isIdle || (hasEndedEarly && verdict !== "violated");
+    if (this.#order.json) this.#json.end(lacksVerdict ? undefined : campaign.judgement, page);
     // `faultline merge` has the commands for the signatures of shards.
     const acceptOf = shard === undefined ? this.#excused?.acceptCommands([this.#out]) : undefined;
     if (isIdle) this.#progress.print([...shown(notes, verbose), "no seed belongs to this shard"]);
     else
       process[text].write(`${shown(linesOfEnding(campaign, { notes, runsMs, page, acceptOf }), verbose).join("\n")}\n`);
-    if (this.#error !== undefined) throw this.#error.thrown;
+    if (this.#error !== undefined) throwUnlessViolated(verdict, this.#error.thrown);
     return isIdle ? exitCodes.passed : exitCodeOfJudgement(campaign.judgement);
   }
 
@@ -164,9 +163,19 @@ class Campaign {
     }
   }
 
+  /** Writes one result. The others may be on another disk, so an error does not stop them. */
+  #attempt<Result>(write: () => Result): Result | undefined {
+    try {
+      return write();
+    } catch (thrown) {
+      this.#error ??= { thrown };
+      return undefined;
+    }
+  }
+
   async #runStage(stage: Stage): Promise<void> {
     const { signal } = this.#order;
-    if (signal.aborted) return;
+    if (signal.aborted && !stage.hasRun) return;
     const { extent } = stage;
     const search = typeof extent === "number" ? undefined : extent;
     const budget = typeof extent === "number" ? { ms: Infinity, runs: extent } : this.#withinLimit(extent.budget);
@@ -227,10 +236,14 @@ class Campaign {
     this.#counts.done += 1;
     this.#longestRunMs = Math.max(this.#longestRunMs ?? 0, finished.run.wallMs);
     if (added === undefined) return false;
-    const { run, directory } = added;
+    const { run, directory, error } = added;
     if (isFailure(run)) this.#counts[verdictForCommand(run) === "unknown" ? "undecided" : "failed"] += 1;
-    if (this.#order.json) this.#json.print(run, directory, this.#counts.done >= this.#askedRuns);
-    return run.verdict === "violated" && isFailure(run);
+    if (this.#order.json) this.#json.print(run, directory, this.#counts.done >= this.#askedRuns || error !== undefined);
+    if (error !== undefined) throw error.thrown;
+    const isNew = run.verdict === "violated" && isFailure(run);
+    // A job that is killed later must still give this violation to `faultline merge`.
+    if (isNew && this.#counts.failed === 1) this.#writeShard();
+    return isNew;
   }
 
   /** The number of runs outside searches. */
@@ -257,30 +270,31 @@ class Campaign {
     });
   }
 
-  /** @param notes receives a line for each result, as soon as it is written @returns the path of the overview */
-  #writeResults(campaign: JudgedCampaign, runsMs: number, notes: Line[]): string | undefined {
+  /** @returns the path of the overview, and a line for each other result */
+  #writeResults(campaign: JudgedCampaign, runsMs: number): { page: string | undefined; notes: Line[] } {
     const { out, page: name, shard, causes, known, view } = this.#order;
     const { isSearch, planned = 0, judgement } = campaign;
     const hasPage = isSearch === true || (planned > 1 && (out !== undefined || judgement.failed.length > 0));
-    const page = hasPage ? writeCampaign(this.#out, campaign, name) : undefined;
+    const page = hasPage ? this.#attempt(() => writeCampaign(this.#out, campaign, name)) : undefined;
     const foundAfterMs = (cause: string): number => (this.#list.foundAtMs.get(cause) ?? this.#beganMs) - this.#beganMs;
-    notes.push(...(view?.({ campaign, runsMs, foundAfterMs, page }) ?? []));
-    if (shard === undefined) {
-      // Shards may still be writing to these directories, so `faultline merge` does this for them.
+    const settle = (): Line[] => {
       const settled = [causes, known].flatMap((directory) => directory?.settle() ?? []);
-      notes.push(...settled.filter(({ isNew }) => isNew).map(lineOfFailure));
-      notes.push(...(this.#excused?.settleProposals() ?? []));
-      tellCi(this.#out, campaign);
-    } else if (!campaign.wasInterrupted && this.#error === undefined) {
-      this.#writeShard();
-      notes.push(`shard    ${shard.blob}`);
-    }
-    return page;
+      return [...settled.filter(({ isNew }) => isNew).map(lineOfFailure), ...(this.#excused?.settleProposals() ?? [])];
+    };
+    const notes = [
+      this.#attempt(() => view?.({ campaign, runsMs, foundAfterMs, page })),
+      // Other shards may still be writing to those directories, so `faultline merge` settles them.
+      this.#attempt(shard === undefined ? settle : () => this.#writeShard()),
+    ].flatMap((lines) => lines ?? []);
+    if (shard === undefined) tellCi(this.#out, campaign);
+    return { page, notes };
   }
 
-  #writeShard(): void {
+  /** @returns the line for its file */
+  #writeShard(): Line[] {
     const { shard } = this.#order;
-    if (shard === undefined) return;
+    // Before its first run, a shard may not know its `config` yet.
+    if (shard === undefined || (!this.#isFinished && this.#counts.done === 0)) return [];
     const { runs, unlisted = [], coverage, isSearch } = this.#judge(false);
     writeBlob(shard.blob, {
       format: "faultline-shard",
@@ -298,7 +312,9 @@ class Campaign {
       ...(coverage && { coverage }),
       ...(isSearch && { isSearch, neededRuns: this.#order.neededRuns, longerSearch: this.#longerSearch }),
       ...(this.#cutOff.length > 0 && { untested: this.#cutOff }),
+      ...(!this.#isFinished && { isUnfinished: true }),
     });
+    return [`shard    ${shard.blob}${this.#isFinished ? "" : " (unfinished)"}`];
   }
 }
 

@@ -10,7 +10,7 @@ import type { RunCause } from "../../scenarios/run.ts";
 import { toolVersion } from "../../scenarios/version.ts";
 import { newCommand, runVerb } from "../cli/command.ts";
 import { flag } from "../cli/flags.ts";
-import { UsageError } from "../exit-code.ts";
+import { afterVerdict, UsageError } from "../exit-code.ts";
 import { failingCausesOf, judgeCampaign } from "../explain/campaign/campaign.ts";
 import type { ListedRun } from "../explain/campaign/causes.ts";
 import { row, shown } from "../explain/screen.ts";
@@ -58,7 +58,7 @@ export function runMerge(argv: readonly string[]): Promise<number> {
   return runVerb(program, argv, merge);
 }
 
-function merge(paths: readonly string[], flags: Flags): number {
+async function merge(paths: readonly string[], flags: Flags): Promise<number> {
   requireWritableDirectory("--out", flags.out);
   // This comes first, so that failures are kept even if all shards were killed.
   const known = openKnownFailures({ known: flags.known, excuse: flags.excuse })?.settle() ?? [];
@@ -69,7 +69,8 @@ function merge(paths: readonly string[], flags: Flags): number {
   if (files.length === 0) {
     throw new UsageError(`no file shard-I-of-N.json is in ${paths.join(", ")}; no shard has finished there`);
   }
-  const merged = mergeBlobs(files.map((path) => ({ path, blob: readBlob(path) })));
+  const blobs = files.map((path) => ({ path, blob: readBlob(path) }));
+  const merged = mergeBlobs(blobs);
   const added = known.filter(({ isNew }) => isNew).map(({ directory }) => basename(directory));
   // A shard that starts late takes the causes that other shards of its campaign have added for known ones.
   const confirm = ({ known: name, ...cause }: RunCause): RunCause =>
@@ -77,7 +78,7 @@ function merge(paths: readonly string[], flags: Flags): number {
   const campaign = judgeCampaign({ ...merged, runs: merged.runs.map((run) => withConfirmedCauses(run, confirm)) });
   const { judgement } = campaign;
   const { verdict, total, failed, problems } = judgement;
-  const page = writeCampaign(flags.out, campaign);
+  const page = await afterVerdict(verdict, () => writeCampaign(flags.out, campaign));
   tellCi(flags.out, campaign);
   const failures = failed.map(({ scenario, seed, verdict }) => ({ scenario, seed, verdict }));
   const unseen = problems.filter(({ name }) => name === "unseen").map(({ text }) => text);
@@ -93,7 +94,13 @@ function merge(paths: readonly string[], flags: Flags): number {
   }
   const tested = testedByAll(merged.runs.map(({ summary }) => summary));
   const { account, untested } = judgement;
-  const notes = known.filter(({ isNew }) => isNew).map(lineOfFailure);
+  const unfinished = blobs.filter(({ blob }) => blob.isUnfinished && missing.includes(blob.shard.index));
+  const notes = [
+    ...unfinished.flatMap(({ path }) =>
+      row("shard", `${path} is unfinished: it counts as missing, but its runs count`),
+    ),
+    ...known.filter(({ isNew }) => isNew).map(lineOfFailure),
+  ];
   const lines = flags.json
     ? [
         JSON.stringify({

@@ -27,7 +27,7 @@ import { causesOf, groupOf, type ListedRun } from "../explain/campaign/causes.ts
 import { RunCounter, type RunTotals } from "../explain/campaign/totals.ts";
 import { shown } from "../explain/screen.ts";
 import type { KnownCauses } from "../files/known-causes.ts";
-import { summaryOf } from "../files/run-directory.ts";
+import { explainedSummaryOf } from "../files/run-directory.ts";
 import { linesOfFound } from "./ending.ts";
 import type { FinishedRun, Stage, World } from "./world.ts";
 
@@ -41,6 +41,13 @@ interface Example {
   readonly world: World;
   readonly run: RunResult<AnyPlan>;
   readonly position: number;
+}
+
+/** A run with its causes and its directory. */
+interface AddedRun extends ListedRun {
+  readonly run: Run;
+  /** Its files could not be written. The run is listed, because a full disk must not hide what it has found. */
+  readonly error?: { readonly thrown: unknown };
 }
 
 /** Receives each run of a campaign once. */
@@ -113,8 +120,8 @@ export class RunList {
     return listed;
   }
 
-  /** @returns the run with its causes and its directory; undefined for a passed run of a simulated search */
-  async add(finished: FinishedRun, { world, extent }: Stage): Promise<(ListedRun & { readonly run: Run }) | undefined> {
+  /** @returns undefined for a passed run of a simulated search */
+  async add(finished: FinishedRun, { world, extent }: Stage): Promise<AddedRun | undefined> {
     if (finished.isRepeat) this.#markRepeated(finished.run);
     const fresh = [
       ...doubtsIn(finished.run).map(({ name }) => name),
@@ -134,23 +141,26 @@ export class RunList {
       listed = isKept
         ? await finished.keep({ ...run, plan })
         : { summary: await finished.discard(run), directory: undefined };
-    } catch (error) {
-      // A full disk must not hide what the run has found.
-      this.runs.push({ summary: summaryOf(run), directory: undefined });
-      throw error;
+    } catch (thrown) {
+      listed = { summary: explainedSummaryOf(run), directory: undefined };
+      this.runs.push(listed);
+      return { ...listed, run, error: { thrown } };
     }
     if (!this.#counter.absorbs(listed.summary)) this.runs.push(listed);
-    if (isFailure(run) && plan !== undefined) {
+    if (!isFailure(run) || plan === undefined) return { ...listed, run };
+    try {
       this.#storeCauses({ ...run, plan });
       if (isKept && run.verdict === "violated" && world.explainAtOnce && this.#standsForEntry(run, listed)) {
         listed = await world.explainAtOnce({ run: { ...run, plan }, listed }, this.#progress);
         this.runs[this.runs.length - 1] = listed;
       }
-      // An undecided drill is usually one on a busy machine.
-      if (run.verdict === "violated" || world.repeatsExactly) this.#printFound(listed);
-      if (isKept || world.repeatsExactly)
-        this.#offerExample({ world, run: { ...run, plan }, position: this.runs.length - 1 }, extent);
+    } catch (thrown) {
+      return { ...listed, run, error: { thrown } };
     }
+    // An undecided drill is usually one on a busy machine.
+    if (run.verdict === "violated" || world.repeatsExactly) this.#printFound(listed);
+    if (isKept || world.repeatsExactly)
+      this.#offerExample({ world, run: { ...run, plan }, position: this.runs.length - 1 }, extent);
     return { ...listed, run };
   }
 

@@ -100,6 +100,8 @@ export function trialStages(warned: WarnedTrial | undefined, world: World<Plan>)
   if (warned === undefined) return [];
   process.stderr.write(`faultline: ${warned.warning}\n`);
   if (warned.run.verdict === "violated")
-    return [{ world, extent: 1, run: async (sink) => void (await sink.add({ ...warned, isWanted: true })) }];
+    return [
+      { world, extent: 1, hasRun: true, run: async (sink) => void (await sink.add({ ...warned, isWanted: true })) },
+    ];
   return [{ world, extent: 0, run: async () => void (await warned.discard(warned.run)) }];
 }

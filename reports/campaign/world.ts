@@ -79,6 +79,8 @@ export interface Stage<Kind extends AnyPlan = AnyPlan> {
   readonly world: World<Kind>;
   /** The number of runs that the user has asked for, or the limit of a search. */
   readonly extent: number | Search;
+  /** Its runs have ended before the campaign began, so they count also after Ctrl-C. */
+  readonly hasRun?: true;
   run(sink: RunSink<Kind>): Promise<void>;
   progress?(): StageProgress | undefined;
 }

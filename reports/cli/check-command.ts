@@ -13,7 +13,7 @@ import { workloadNames } from "../../scenarios/check/jepsen/workload.ts";
 import { testedText } from "../../scenarios/history/tested.ts";
 import { toolVersion } from "../../scenarios/version.ts";
 import { type LevelName, levelNames } from "../../scenarios/workload/transactions/isolation/levels.ts";
-import { UsageError } from "../exit-code.ts";
+import { afterVerdict, UsageError } from "../exit-code.ts";
 import { callCountOf, linesOfAccount, linesOfResets } from "../explain/account-text.ts";
 import { violationOf } from "../explain/explanation.ts";
 import { linesOfChecks } from "../explain/failure-text.ts";
@@ -122,7 +122,9 @@ async function check(path: string, options: Options, argv: readonly string[]): P
       ? `${JSON.stringify({ ...verdict, tool: toolVersion })}\n`
       : `${shown(linesOfHistory(verdict, history), options.verbose).join("\n")}\n`,
   );
-  if (options.report !== undefined) await writePage(options.report, history, verdict, argv);
+  const { report } = options;
+  if (report !== undefined)
+    await afterVerdict(verdictForCommand(verdict), () => writePage(report, history, verdict, argv));
   return exitCodeOfVerdict(verdictForCommand(verdict));
 }
 

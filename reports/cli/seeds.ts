@@ -56,21 +56,26 @@ export function requireAtMost(seeds: SeedRange, countMax: number, remedy = "give
   throw new UsageError(`--seeds ${rangeText(seeds)}: this command runs at most ${countMax} seeds; ${remedy}`);
 }
 
-/** Pairs the seeds of this shard with their scenarios. */
-export function chooseRuns(wish: {
+interface WantedRuns {
   readonly scenarios: readonly Scenario[];
   readonly seeds: Seeds;
   readonly shard: Shard | undefined;
-}): readonly ChosenRun[] {
-  const { scenarios, seeds, shard } = wish;
+}
+
+/** All of {@link eachRunOf}, for a command that has called `requireAtMost`. */
+export const chooseRuns = (wanted: WantedRuns): readonly ChosenRun[] => [...eachRunOf(wanted)];
+
+/** Pairs the seeds of this shard with their scenarios. */
+export function* eachRunOf({ scenarios, seeds, shard }: WantedRuns): Generator<ChosenRun> {
   const mine = (seed: number): boolean => shard === undefined || seed % shard.count === shard.index - 1;
-  if ("seed" in seeds) return mine(seeds.seed) ? scenarios.map((scenario) => ({ scenario, seed: seeds.seed })) : [];
-  const runs: ChosenRun[] = [];
+  if ("seed" in seeds) {
+    if (mine(seeds.seed)) yield* scenarios.map((scenario) => ({ scenario, seed: seeds.seed }));
+    return;
+  }
   for (let seed = seeds.from; seed <= seeds.to; seed++) {
     const scenario = scenarios[seed % scenarios.length];
-    if (scenario !== undefined && mine(seed)) runs.push({ scenario, seed });
+    if (scenario !== undefined && mine(seed)) yield { scenario, seed };
   }
-  return runs;
 }
 
 /** Prints those of the scenarios on the command line that no seed runs. */

@@ -2,10 +2,12 @@
  * The result of a command with one run, for a terminal.
  */
 
-import { expectationText } from "../../scenarios/check/expected-violation.ts";
+import { expectationText, passes } from "../../scenarios/check/expected-violation.ts";
 import { accountOfRun } from "../../scenarios/findings/account.ts";
+import { testedTooLittle } from "../../scenarios/findings/judgement.ts";
 import { hasOnlyDoubts } from "../../scenarios/findings/run-verdict.ts";
 import { testedByAll, testedText } from "../../scenarios/history/tested.ts";
+import { amountText } from "../html.ts";
 import { linesOfAccount } from "./account-text.ts";
 import { shownChecksOf } from "./check-names.ts";
 import { linesOfDoubts } from "./doubt-text.ts";
@@ -54,6 +56,7 @@ export function linesOfRun(
       ),
       ...row("undone", run.lossUndone && "a member got its lost state back, because no answer revealed the loss"),
       ...row("known", verdict === "holds" && run.known),
+      ...row("tried", schedulesText(run)),
       ...row("expected", expectationText(run)),
       ...row("digest", run.digest && `${run.digest}${run.shrinking ? " (before shrinking)" : ""}`),
       ...linesOfDoubts(run),
@@ -62,6 +65,14 @@ export function linesOfRun(
     verdict: headlineOf(run),
     page: directory && `${directory}/report.html`,
   });
+}
+
+/** Undefined if the plan has had only its own schedule. */
+export function schedulesText(run: Pick<ExplainableRun, "schedules" | "verdict" | "checks">): string | undefined {
+  const { schedules } = run;
+  if (schedules === undefined) return undefined;
+  const result = passes(run) || testedTooLittle(run) ? "none of them fails" : "the last one fails";
+  return `${amountText(schedules, "schedule")} of the plan, and ${result}`;
 }
 
 /** One line for each program that these runs tested. For a folder, it adds only a hash to the line `world`. */

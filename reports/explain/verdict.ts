@@ -93,6 +93,7 @@ export function jsonOfRun(
     ...(run.blocked ? { blocked: run.blocked } : {}),
     ...(run.lossUndone ? { lossUndone: run.lossUndone } : {}),
     ...(run.known === undefined ? {} : { known: run.known }),
+    ...(run.schedules === undefined ? {} : { schedules: run.schedules }),
     ...(run.causes && {
       causes: run.causes.map(({ cause, known, follows, mechanism }) => ({
         cause,

@@ -20,12 +20,12 @@ import { nameWithoutTarget, runNameOf } from "./run-path.ts";
 import { isShard, shardsMax } from "./shard-number.ts";
 import { readJsonFile } from "./text-file.ts";
 
-export const blobVersion = 4;
+export const blobVersion = 5;
 
 /** The content of shard-I-of-N.json. */
 export interface ShardBlob {
   readonly format: "faultline-shard";
-  /** Version 2 adds `unlisted`, 3 `isSearch`, and 4 what each run did not test. */
+  /** Version 2 adds `unlisted`, 3 `isSearch`, 4 what each run did not test, and 5 `isUnfinished`. */
   readonly version: number;
   /** Name and version of the program. */
   readonly tool: string;
@@ -48,6 +48,8 @@ export interface ShardBlob {
   readonly neededRuns?: number | undefined;
   /** What the time limit has cut off. */
   readonly untested?: readonly Untested[];
+  /** A signal or an error has ended the shard early. Its runs count, but the shard is still missing. */
+  readonly isUnfinished?: true;
 }
 
 /** Its runs are in order of scenario and seed. */
@@ -147,6 +149,7 @@ export function mergeBlobs(blobs: readonly { readonly path: string; readonly blo
   requireSameFiles(blobs);
   const pathOfIndex = new Map<number, string>();
   for (const { path, blob } of blobs) {
+    if (blob.isUnfinished) continue;
     const known = pathOfIndex.get(blob.shard.index);
     if (known !== undefined) throw new UsageError(`${path} and ${known} are both shard ${blob.shard.index}`);
     pathOfIndex.set(blob.shard.index, path);
@@ -155,7 +158,13 @@ export function mergeBlobs(blobs: readonly { readonly path: string; readonly blo
   const missing = Array.from({ length: count }, (_, position) => position + 1).filter(
     (index) => !pathOfIndex.has(index),
   );
-  const all = blobs.flatMap(({ path, blob }) => blob.runs.map((summary) => runBeside(path, summary)));
+  // A shard that has run again need not have found the violations of its first attempt again.
+  const counted = blobs.map(({ path, blob }): Pick<ShardBlob, "runs" | "unlisted" | "coverage"> & { path: string } =>
+    blob.isUnfinished && pathOfIndex.has(blob.shard.index)
+      ? { path, runs: blob.runs.filter(({ verdict }) => verdict === "violated") }
+      : { path, ...blob },
+  );
+  const all = counted.flatMap(({ path, runs }) => runs.map((summary) => runBeside(path, summary)));
   // Every shard runs the known failures, but each counts once. A failed run takes precedence.
   const unique = new Map<unknown, ListedRun>();
   for (const run of all) {
@@ -165,9 +174,9 @@ export function mergeBlobs(blobs: readonly { readonly path: string; readonly blo
   const runs = [...unique.values()].sort(({ summary: a }, { summary: b }) =>
     a.scenario < b.scenario ? -1 : a.scenario > b.scenario ? 1 : a.seed - b.seed,
   );
-  const coverage = mergeCoverage(blobs.flatMap(({ blob }) => blob.coverage ?? []));
+  const coverage = mergeCoverage(counted.flatMap((blob) => blob.coverage ?? []));
   const dates = new Set(blobs.map(({ blob }) => blob.dateMs));
-  const unlisted = blobs.flatMap(({ blob }) => blob.unlisted ?? []);
+  const unlisted = counted.flatMap((blob) => blob.unlisted ?? []);
   return {
     runs,
     coverage,

@@ -32,15 +32,14 @@ export class KnownFailures {
   readonly isReadOnly: boolean;
 
   /** Creates a writable directory if necessary. @throws UsageError when it is unusable, or has runs or damaged plans */
-  constructor(path: string, flag = "--known") {
+  constructor(path: string, flag = "--known", isReadOnly = flag === "--accepted") {
     this.flag = flag;
     this.#path = path;
-    this.isReadOnly = flag === "--accepted";
+    this.isReadOnly = isReadOnly;
     if (!this.isReadOnly) requireWritableDirectory(flag, path);
     else if (existsSync(path) && !statSync(path).isDirectory()) {
-      throw new UsageError(
-        `${flag} ${path} is a file; give the directory that contains the accepted failure signatures`,
-      );
+      const content = flag === "--accepted" ? "accepted failure signatures" : "known failures";
+      throw new UsageError(`${flag} ${path} is a file; give the directory that contains the ${content}`);
     }
     // `settle` would replace the plan of a run by its shrunk.json.
     const run = this.names().find((name) =>

@@ -14,7 +14,7 @@ import { UsageError } from "../../reports/exit-code.ts";
 import type { KnownCauses } from "../../reports/files/known-causes.ts";
 import type { KnownFailures } from "../../reports/files/known-failures.ts";
 import { fileNameOf } from "../../reports/files/run-directory.ts";
-import { unlessInterrupted, unlessTimeIsUp } from "../../reports/interruptible.ts";
+import { interruptibleSeries } from "../../reports/interruptible.ts";
 import { firstRuleOf } from "../../scenarios/check/verdict.ts";
 import { isTimeUp } from "../../scenarios/drive/time-up.ts";
 import { findingsOf } from "../../scenarios/findings/causes.ts";
@@ -24,6 +24,7 @@ import type { RunResult } from "../../scenarios/run.ts";
 import { isGuestPlan } from "../guest/world/target.ts";
 import type { RunMode } from "../scope.ts";
 import { scopeOf } from "../scope-of-plan.ts";
+import { runKeptPlan } from "./further-schedules.ts";
 import { withoutNeed, withPresentBuilds } from "./guest-targets.ts";
 import { adviceOnArchitecture } from "./other-system.ts";
 import type { Pool } from "./pool.ts";
@@ -75,16 +76,19 @@ export class FailureExchange {
       // A plan that now breaks another rule must not be replaced by plans of that rule.
       if (signature !== undefined && name.startsWith(signature)) this.#names.set(signature, name);
       const failed: RunResult<AnyPlan>[] = [];
+      let { schedules = 1 } = result;
       for (const file of this.#known.originals(name)) {
         const original = await this.#run(file, means);
         if (original === undefined && failed.length === 0) return;
         if (original === undefined) break;
         if (isFailure(original)) failed.push(original);
+        schedules += original.schedules ?? 1;
       }
       const unexcused = failed.find(
         (run) => run.verdict !== "violated" || findingsOf(run).some((it) => excused?.nameOf(it) === undefined),
       );
-      yield { ...(unexcused ?? failed[0] ?? this.#withWarning(name, result)), known: name };
+      const ofSmallest = isFailure(result) || schedules === 1 ? result : { ...result, schedules };
+      yield { ...(unexcused ?? failed[0] ?? this.#withWarning(name, ofSmallest)), known: name };
     }
   }
 
@@ -151,9 +155,11 @@ export class FailureExchange {
   async #run(file: string, { signal, pool, onCutOff }: ExchangeMeans): Promise<RunResult<AnyPlan> | undefined> {
     const plan = await this.#load(file);
     const beganMs = performance.now();
-    const result = await (isGuestPlan(plan)
-      ? pool().runOnGuests(plan, { keep: true })
-      : unlessInterrupted(() => unlessTimeIsUp(() => scopeOf(plan).run(plan, this.#mode), signal)));
+    const unlessInterrupted = interruptibleSeries(signal);
+    const result = await runKeptPlan<undefined>(plan, async (each) => {
+      if (isGuestPlan(each)) return pool().runOnGuests(each, { keep: true });
+      return signal.aborted ? undefined : unlessInterrupted(() => scopeOf(each).run(each, this.#mode));
+    });
     if (result === undefined) {
       if (isTimeUp(signal)) onCutOff?.(file, performance.now() - beganMs);
       return undefined;

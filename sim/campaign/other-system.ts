@@ -1,15 +1,12 @@
 /*
- * Replays the plan of native guests on a system whose programs or processor differ from the recorded ones. The guests then
- * make other calls, so the same seed is only one schedule among many.
+ * Says how the programs or the processor of this system differ from those that a plan of native guests has recorded. The
+ * guests then make other calls, so its run differs too.
  */
 
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import { type Architecture, architectureOf, type NativePrograms } from "../../scenarios/plan/plan.ts";
-import type { RunResult } from "../../scenarios/run.ts";
 import { processor } from "../guest/native/processor/current.ts";
 import { isGuestPlan, nativeOf } from "../guest/world/target.ts";
-
-const furtherSchedulesMax = 8;
 
 /** The architecture on which the native guests of a plan have run, unless it is that of this computer. */
 export function otherArchitectureOf(plan: AnyPlan): Architecture | undefined {
@@ -49,20 +46,4 @@ function nativeDifferences(recorded: NativePrograms, present: NativePrograms): r
       ? []
       : [`the processor is ${present.processor}, not ${recorded.processor}`]),
   ];
-}
-
-/** Returns the first run that does not hold, or else the run with the plan's own seed. */
-export async function runFurtherSchedules(
-  plan: AnyPlan,
-  run: (plan: AnyPlan) => Promise<RunResult<AnyPlan>>,
-  tell: (line: string) => void,
-): Promise<RunResult<AnyPlan>> {
-  const own = await run(plan);
-  if (own.verdict !== "holds" || !isGuestPlan(plan)) return own;
-  tell(`the plan holds here; trying up to ${furtherSchedulesMax} further schedules of it`);
-  for (let further = 1; further <= furtherSchedulesMax; further++) {
-    const result = await run({ ...plan, seed: (plan.seed + further) % 2 ** 32 });
-    if (result.verdict !== "holds") return result;
-  }
-  return own;
 }

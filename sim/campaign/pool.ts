@@ -81,7 +81,7 @@ export class Pool {
    * Yields the runs in the order of the batches. A batch of a small scope ends at its first failed run.
    *
    * @param isOver when it returns true, only the finished batches and the long runs in progress follow. With this
-   * parameter, the finished batches also follow at the time limit, so the results can have gaps
+   * parameter, the finished batches also follow after an abort, so the results can have gaps
    */
   async *run(batches: Iterable<readonly RunTask[]>, isOver?: () => boolean): AsyncGenerator<FinishedTask> {
     const { jobs, mode, signal, areRunsLong } = this.#options;
@@ -128,8 +128,8 @@ export class Pool {
     } finally {
       isAbandoned = true;
     }
-    if (!isTimeUp(signal)) return;
-    for (const [position, { tasks }] of unfinishedOf(queue).slice(0, jobs).entries()) {
+    const cutOff = isTimeUp(signal) ? unfinishedOf(queue).slice(0, jobs) : [];
+    for (const [position, { tasks }] of cutOff.entries()) {
       const [task, ...others] = tasks;
       if (task !== undefined && !task.isExplained)
         this.#options.onCutOff?.([task, ...others], position === 0 ? waitedMs : 0);

@@ -40,11 +40,15 @@ export function recordedDigest(path: string): string | undefined {
   return digest === undefined ? undefined : String(digest);
 }
 
+/** The digest of the run that wrote this plan file or directory, if it has left one. */
+export const digestAt = (path: string): string | undefined =>
+  readPlanFile(path).recorded.digest ?? recordedDigest(path);
+
 /** Returns undefined if the replay equals the run that wrote this path, or if that has left no digest. */
 export function noteOnDigest(path: string, replayed: RecordedRun & { readonly plan?: AnyPlan }): string | undefined {
   // Each later release records itself beside a digest.
   const { plan, recorded, node, tool = "faultline 0.1.0" } = readPlanFile(path);
-  const { digest = recordedDigest(path), projectFiles = [] } = recorded;
+  const [digest, { projectFiles = [] }] = [digestAt(path), recorded];
   if (digest === undefined) return undefined;
   const present = new Map(replayed.projectFiles?.map((file) => [file.name, file]));
   const changeOf = ({ name, hash, modifiedMs }: HashedFile): string[] => {

@@ -42,16 +42,24 @@ export function* smallBatches(
 }
 
 /** The runs of clusters alone. In a long campaign several share a batch, which saves messages between threads. */
-export function* clusterBatches(tasks: readonly RunTask[]): Generator<readonly RunTask[]> {
-  const runs = Math.max(1, Math.min(clusterBatchRunsMax, Math.floor(tasks.length / clusterBatchesMin)));
-  for (let first = 0; first < tasks.length; first += runs) yield tasks.slice(first, first + runs);
+export function* clusterBatches(tasks: Iterable<RunTask>, count: number): Generator<readonly RunTask[]> {
+  const runs = Math.max(1, Math.min(clusterBatchRunsMax, Math.floor(count / clusterBatchesMin)));
+  let batch: RunTask[] = [];
+  for (const task of tasks) {
+    if (batch.push(task) < runs) continue;
+    yield batch;
+    batch = [];
+  }
+  if (batch.length > 0) yield batch;
 }
 
 /** The runs of clusters. Before each new seed come runs of the small scopes, with seeds that no other seed gets. */
-export function* mixedBatches(tasks: readonly RunTask[]): Generator<readonly RunTask[]> {
-  for (const [position, task] of tasks.entries()) {
+export function* mixedBatches(tasks: Iterable<RunTask>): Generator<readonly RunTask[]> {
+  let lastSeed: number | undefined;
+  for (const task of tasks) {
     const seeds = { first: task.seed * smallRunsPerSeed, step: 1, count: smallRunsPerSeed };
-    if (task.seed !== tasks[position - 1]?.seed) for (const scope of smallScopeNames) yield* smallBatches(scope, seeds);
+    if (task.seed !== lastSeed) for (const scope of smallScopeNames) yield* smallBatches(scope, seeds);
+    lastSeed = task.seed;
     yield [task];
   }
 }

@@ -9,7 +9,7 @@ import type { Search } from "../../reports/campaign/world.ts";
 import { defaultOut, namesFolder, refuseKeepGoing } from "../../reports/cli/flags.ts";
 import {
   type ChosenRun,
-  chooseRuns,
+  eachRunOf,
   rangeFrom,
   rangeText,
   type SeedRange,
@@ -25,6 +25,7 @@ import { loadScenarioFiles, type ScenarioFile, verifiedPlanOfFile } from "../../
 import { noContainersInDrills } from "../../reports/files/test-folder.ts";
 import { simulatedScenarios } from "../../scenarios/catalog/index.ts";
 import { combined } from "../../scenarios/catalog/search/combined.ts";
+import { sufficientRuns } from "../../scenarios/findings/account.ts";
 import type { FileSystemKind } from "../../scenarios/plan/hazards.ts";
 import type { Scenario } from "../../scenarios/plan/scenario.ts";
 import { type ScopeName, scopeNames } from "../../scenarios/plan/step-plan.ts";
@@ -191,6 +192,13 @@ export async function chooseCampaign(names: readonly string[], flags: CampaignFl
   };
 }
 
+/** A store file gets a sufficient search, unless the user has asked for certain runs or for their number. */
+export function withDefaultSearch(names: readonly string[], flags: CampaignFlags): CampaignFlags {
+  const { target = "", from, seed, seeds, searchRuns } = flags;
+  const isChosen = names.length > 0 || (from ?? seed ?? seeds ?? searchRuns) !== undefined;
+  return isChosen || isOfFolder(flags) || !namesStore(target) ? flags : { ...flags, searchRuns: sufficientRuns };
+}
+
 /** @param scenarios as the user typed them */
 function checkCombination(scenarios: readonly string[], flags: CampaignFlags): void {
   const { scope = scenarioScope } = flags;
@@ -259,9 +267,9 @@ function chooseSeeds(selection: Selection, flags: CampaignFlags): Campaign["seed
   if (searchBudgetOf(flags) !== undefined && (flags.seeds === undefined || isOfFolder(flags)))
     return { scope, count: 0, batches: [] };
   if (!scopes[scope].isSmall) {
-    const tasks = clusterTasks(selection, flags);
-    const batches = selection.scopes.length > 1 ? mixedBatches(tasks) : clusterBatches(tasks);
-    return { scope, count: tasks.length, batches };
+    const { count, tasks } = clusterTasks(selection, flags);
+    const batches = selection.scopes.length > 1 ? mixedBatches(tasks) : clusterBatches(tasks, count);
+    return { scope, count, batches };
   }
   const given = seedsOf(flags.seed === undefined ? { seeds: { from: 1, to: smallSeedsDefault }, ...flags } : flags);
   const seeds = seedsOfShard("seed" in given ? { from: given.seed, to: given.seed } : given, selection.shard);
@@ -272,24 +280,31 @@ function chooseSeeds(selection: Selection, flags: CampaignFlags): Campaign["seed
   };
 }
 
-function clusterTasks(selection: Selection, flags: CampaignFlags): readonly RunTask[] {
+/** The tasks are made on demand, because a range can have billions of seeds. */
+function clusterTasks(selection: Selection, flags: CampaignFlags): { count: number; tasks: Iterable<RunTask> } {
   const { named, scenarios, shard } = selection;
-  const runs = chooseRuns({ scenarios, seeds: seedsOf(flags), shard });
-  if (shard === undefined) tellScenariosWithoutRun(named, runs);
-  return tasksOf(selection, runs, runs.length === 1 && flags.out !== undefined);
+  const wanted = { scenarios, seeds: seedsOf(flags), shard };
+  // Later runs only repeat these scenarios.
+  const first = eachRunOf(wanted).take(scenarios.length).toArray();
+  if (shard === undefined) tellScenariosWithoutRun(named, first);
+  verifyFiles(selection, first);
+  const count = "seed" in wanted.seeds ? first.length : seedsOfShard(wanted.seeds, shard).count;
+  const keep = count === 1 && flags.out !== undefined;
+  return { count, tasks: eachRunOf(wanted).map((run) => taskOf(selection, run, keep)) };
 }
 
-function tasksOf({ files, guest }: Selection, runs: readonly ChosenRun[], keep: boolean): readonly RunTask[] {
+/** Reports most mistakes in a file before any thread starts. */
+function verifyFiles({ files, guest }: Selection, runs: readonly ChosenRun[]): void {
   const generate: typeof planOf = guest === undefined ? planOf : subjectOf(guest).planOf;
-  // Reports most mistakes in a file before any thread starts.
   for (const { scenario, compiled } of files) {
     const first = runs.find((run) => run.scenario === scenario);
     if (first !== undefined) verifiedPlanOfFile(compiled, first.seed, generate);
   }
-  return runs.map(({ scenario, seed }) => {
-    const file = files.find((one) => one.scenario === scenario)?.compiled;
-    return { scope: scenarioScope, scenario: scenario.name, file, seed, variations: [], guest, keep };
-  });
+}
+
+function taskOf({ files, guest }: Selection, { scenario, seed }: ChosenRun, keep: boolean): RunTask {
+  const file = files.find((one) => one.scenario === scenario)?.compiled;
+  return { scope: scenarioScope, scenario: scenario.name, file, seed, variations: [], guest, keep };
 }
 
 /** After a range of seeds, the search uses higher ones, and chooses its own scenarios. */
@@ -300,8 +315,9 @@ function chooseSearch(selection: Selection, flags: CampaignFlags): Campaign["sea
   const from = "seed" in seeds ? seeds.seed : (seeds.to + 1) * smallRunsPerSeed;
   const { first, step } = seedsOfShard({ from, to: from }, selection.shard);
   const turns = "seed" in seeds ? selection.named.map((scenario) => ({ scenario, seed: first })) : [];
+  verifyFiles(selection, turns);
   return {
-    turns: tasksOf(selection, turns, false),
+    turns: turns.map((run) => taskOf(selection, run, false)),
     scopes: selection.scopes,
     firstSeed: first,
     seedStep: step,

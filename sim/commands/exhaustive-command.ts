@@ -9,7 +9,7 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import { tableLines } from "../../core/text.ts";
 import { Progress } from "../../reports/cli/command.ts";
 import { faultlineLine } from "../../reports/command-line.ts";
-import { exitCodes, UsageError } from "../../reports/exit-code.ts";
+import { afterVerdict, exitCodes, UsageError } from "../../reports/exit-code.ts";
 import { replaceTextFile, requireWritableDirectory } from "../../reports/files/output.ts";
 import { fileNameOf } from "../../reports/files/run-directory.ts";
 import { countText } from "../../reports/html.ts";
@@ -143,18 +143,19 @@ async function explore(scenario: SmallScenario, flags: ExhaustiveFlags, stop: Ab
     steps,
     run: violation === undefined ? null : join(flags.out, fileNameOf(`${scenario.name}-exhaustive`)),
   };
-  if (report.run !== null) keep(report, report.run, scenario);
-  return report;
+  const { run, verdict } = report;
+  return { ...report, run: (run && (await afterVerdict(verdict, () => keep(report, run, scenario)))) ?? null };
 }
 
-/** Writes the path, the verdict and the scenario to a directory. */
-function keep(report: ExhaustiveReport, path: string, scenario: SmallScenario): void {
+/** Writes the path, the verdict and the scenario to a directory, and returns that. */
+function keep(report: ExhaustiveReport, path: string, scenario: SmallScenario): string {
   requireWritableDirectory("--out", path);
   // The verdict is written last, so that it never stands beside the files of another search.
   rmSync(join(path, "verdict.json"), { force: true });
   replaceTextFile(join(path, "path.txt"), `${report.steps.join("\n")}\n`);
   replaceTextFile(join(path, "scenario.json"), `${JSON.stringify(scenario, undefined, 2)}\n`);
   replaceTextFile(join(path, "verdict.json"), `${JSON.stringify({ tool: toolVersion, ...report }, undefined, 2)}\n`);
+  return path;
 }
 
 function linesOf(report: ExhaustiveReport, flags: ExhaustiveFlags): readonly string[] {
@@ -167,8 +168,8 @@ function linesOf(report: ExhaustiveReport, flags: ExhaustiveFlags): readonly str
   // The other limits only end a search earlier.
   const limit = flags.statesMax === undefined ? [] : ["--states-max", String(flags.statesMax)];
   lines.push(`  ${report.rule}: ${report.text}`, ...report.steps.map((line) => `  ${line}`));
-  lines.push(`  repeat   ${faultlineLine(["sim", "--exhaustive", scenario, ...limit])}`, `  run      ${report.run}`);
-  return lines;
+  lines.push(`  repeat   ${faultlineLine(["sim", "--exhaustive", scenario, ...limit])}`);
+  return report.run === null ? lines : [...lines, `  run      ${report.run}`];
 }
 
 function endText({ end, waiting }: ExhaustiveReport, flags: ExhaustiveFlags): string {

@@ -2,74 +2,76 @@
  * `faultline replay` runs a plan again: completely, up to a given time, or twice side by side.
  */
 
-import { once } from "node:events";
 import { existsSync } from "node:fs";
 import inspector from "node:inspector";
 import { join } from "node:path";
 import { Option } from "commander";
 import { isEmpty, noBudget } from "../../reports/campaign/budget.ts";
 import { linesOfFound } from "../../reports/campaign/ending.ts";
+import { isFailure } from "../../reports/campaign/run-list.ts";
 import { newCommand, Progress, runVerb, wholeNumber } from "../../reports/cli/command.ts";
 import { defaultOut, flag, simulatedTargets, targetFlag } from "../../reports/cli/flags.ts";
 import { faultlineLine } from "../../reports/command-line.ts";
-import { exitCodes, UsageError } from "../../reports/exit-code.ts";
+import { afterVerdict, exitCodes, UsageError } from "../../reports/exit-code.ts";
 import { linesOfRun } from "../../reports/explain/run-text.ts";
 import { row, shown } from "../../reports/explain/screen.ts";
 import { exitCodeOfVerdict, jsonOfRun } from "../../reports/explain/verdict.ts";
-import { isWithin, requireWritableDirectory } from "../../reports/files/output.ts";
+import { isWithin, replaceTextFile } from "../../reports/files/output.ts";
 import { readPlanFile } from "../../reports/files/plan-file.ts";
+import { summaryOf } from "../../reports/files/run-directory.ts";
 import { moveFailureAside, runNameOf } from "../../reports/files/run-path.ts";
 import { passes, verdictForCommand } from "../../scenarios/check/expected-violation.ts";
-import type { DirectoryNode } from "../../scenarios/disk/file-tree.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
-import type { Trace } from "../../scenarios/run.ts";
+import type { RunResult } from "../../scenarios/run.ts";
 import { withAbortSignal } from "../campaign/abort-signal.ts";
+import { runKeptPlan } from "../campaign/further-schedules.ts";
 import { warnOfWithoutInvariants, withPresentBuilds } from "../campaign/guest-targets.ts";
-import { differencesOf, runFurtherSchedules } from "../campaign/other-system.ts";
-import { traceOnThread } from "../campaign/pool.ts";
-import { noteOnDigest, noteOnDrill, noteOnShrunk, readPlan, withRecordedCause } from "../campaign/read-plan.ts";
+import {
+  digestAt,
+  noteOnDigest,
+  noteOnDrill,
+  noteOnShrunk,
+  readPlan,
+  withRecordedCause,
+} from "../campaign/read-plan.ts";
 import { readWithRecordedBuilds } from "../campaign/recorded-builds.ts";
-import { SlowRuns } from "../campaign/slow-runs.ts";
-import type { TraceTask } from "../campaign/worker.ts";
-import { traceLineOf } from "../guest/scope.ts";
-import { isGuestPlan, nativeOf } from "../guest/world/target.ts";
-import type { TraceOptions } from "../scope.ts";
+import { isGuestPlan } from "../guest/world/target.ts";
+import type { RunMode } from "../scope.ts";
 import { scopeOf } from "../scope-of-plan.ts";
 import { shrinkLimitsOf } from "./choose-campaign.ts";
-import { requireNewDirectory, writeMemberFiles } from "./member-files.ts";
+import { type InspectionFlags, inspectionOf, usesInspector } from "./replay-inspection.ts";
 import { awaitDebugger } from "./script-debugger.ts";
 import { explainRun, replayLine, shrinkSDefault, worldLineOf, writeRun } from "./write-run-command.ts";
 
-interface Flags {
+/** The content of `--result-file`. */
+export interface ReplayResult {
+  readonly run: Omit<RunResult, "plan">;
+  /** Undefined if the run was not kept. */
+  readonly directory: string | undefined;
+}
+
+interface Flags extends InspectionFlags {
   readonly target?: string;
   readonly build?: "current" | "recorded";
-  readonly goroutines?: string;
-  readonly debug?: string | true;
-  readonly attach?: true;
-  readonly files?: string;
   readonly verify?: true;
-  readonly trace?: true;
   readonly withoutInvariants?: true;
-  readonly untilMs?: number;
   readonly shrinkS?: number;
   readonly shrinkRuns?: number;
   readonly shrink: boolean;
-  readonly out: string;
   readonly verbose?: true;
   readonly json?: true;
   /** For `faultline bugs`: a plain replay would run without the planted bug. */
   readonly repeatAs?: string;
+  /** For the library, which needs the whole run also if it holds. */
+  readonly resultFile?: string;
   /** It is only read to name the right command. */
   readonly seed?: number;
 }
 
-/** Events printed before the time at which the replay stops. */
-const shownEvents = 30;
-
 export function run(argv: readonly string[]): Promise<number> {
   const program = newCommand("faultline replay")
     .description(
-      "Runs a plan again. Exits with 1 when a check is violated or, with --verify, when two runs differ. With --trace, --until-ms or --files, the history is not checked, so exit code 0 does not mean that the run holds.",
+      "Runs a plan again. If it shows no failure and differs from its recorded run, further schedules of it follow. Exits with 1 when a check is violated or, with --verify, when two runs differ. With --until-ms, exit code 0 does not mean that the run holds.",
     )
     .argument("<path>", "a plan file, or the directory of a run")
     .addOption(flag("--verify"))
@@ -96,7 +98,7 @@ export function run(argv: readonly string[]): Promise<number> {
     )
     .addOption(flag("--build"))
     .addOption(targetFlag(simulatedTargets, "(default: that of the plan)"))
-    .option("--trace", "print every event instead of a verdict and a report")
+    .option("--trace", "print every event before the verdict")
     .addOption(flag("--without-invariants").hideHelp())
     .addOption(
       flag("--shrink-s", `(default: 0, or ${shrinkSDefault} for a plan that tests only one part of Faultline's core)`),
@@ -107,7 +109,8 @@ export function run(argv: readonly string[]): Promise<number> {
     .addOption(flag("--verbose"))
     .addOption(flag("--json"))
     .addOption(Object.assign(flag("--seed"), { description: "" }).hideHelp())
-    .addOption(new Option("--repeat-as <command>").hideHelp());
+    .addOption(new Option("--repeat-as <command>").hideHelp())
+    .addOption(new Option("--result-file <file>").hideHelp());
   return runVerb(program, argv, replay);
 }
 
@@ -129,138 +132,90 @@ async function replay(path: string, flags: Flags): Promise<number> {
     ? readWithRecordedBuilds(path)
     : await withPresentBuilds(given, flags.target, readPlanFile(path).recorded.projectFiles);
   if (isGuestPlan(plan)) warnOfWithoutInvariants(flags);
-  const scope = scopeOf(plan);
   const mode = { verify: flags.verify === true, invariants: flags.withoutInvariants !== true };
-  const { untilMs, trace, goroutines: stacksOf, files } = flags;
-  if (stacksOf !== undefined) requireGoroutines(plan, stacksOf, untilMs);
-  const isInspected = flags.debug !== undefined && isGuestPlan(plan) && plan.store?.inProcess === true;
-  if (isInspected && (flags.debug !== true || flags.attach))
-    throw new UsageError(
-      "with inProcess, one debugger sees all nodes: give --debug without a node and without --attach",
-    );
-  const debug = flags.debug === undefined || isInspected ? undefined : debugOf(plan, flags.debug, flags);
-  if (flags.attach && debug === undefined)
-    throw new UsageError("--attach needs a node: add --debug, such as --debug n1");
-  if (files !== undefined) requireFiles(plan, files, untilMs);
-  if (untilMs !== undefined && scope.isSmall) {
-    throw new UsageError(`${path} has steps and no times: use --trace instead of --until-ms`);
-  }
+  const inspect = inspectionOf(plan, flags, mode);
   process.stderr.write(`${worldLineOf(plan)}\n`);
-  if (isInspected) awaitDebugger();
-  if (trace || (untilMs ?? files) !== undefined) {
-    const onDisks = (roots: ReadonlyMap<string, DirectoryNode>): void => {
-      if (files !== undefined) writeMemberFiles(files, roots);
-    };
-    const eventsMax = trace ? undefined : shownEvents;
-    if (isGuestPlan(plan) && (flags.debug ?? files) === undefined)
-      return followTrace({ ...mode, plan, untilMs, stacksOf, eventsMax });
-    const code = printTrace(await scope.trace(plan, { ...mode, untilMs, stacksOf, debug, onDisks, eventsMax }));
-    if (files !== undefined)
-      process.stderr.write(`files    written to ${files}; a replay without --files gives the verdict\n`);
-    if (flags.attach) await untilInterrupted();
-    return code;
+  if (usesInspector(plan, flags)) awaitDebugger();
+  const code = await inspect?.();
+  // The breakpoints must stop only one run.
+  if (code !== undefined) inspector.close();
+  if (code === exitCodes.interrupted) return code;
+  if (flags.untilMs === undefined) return replayWhole(path, plan, flags, mode);
+  // The trace of Faultline's core has checked its invariants. After --attach, the user has asked for the end.
+  if (!isGuestPlan(plan) || flags.attach) return code ?? exitCodes.passed;
+  return checkUntil(path, plan, flags, mode);
+}
+
+/** A run that is stopped can show a violation, but it cannot hold. */
+async function checkUntil(path: string, plan: AnyPlan, flags: Flags, mode: RunMode): Promise<number> {
+  const run = await scopeOf(plan).run(plan, { ...mode, untilMs: flags.untilMs });
+  if (verdictForCommand(run) !== "violated") {
+    process.stderr.write("note     no violation so far; a replay without --until-ms gives the verdict\n");
+    return exitCodes.passed;
   }
-  // A cluster takes seconds to shrink, which would slow down each attempt to fix a bug.
-  const isShrunk = scope.isSmall || (flags.shrinkS ?? flags.shrinkRuns) !== undefined;
-  const limits = isShrunk ? shrinkLimitsOf(flags).cause : noBudget;
+  const lines = linesOfRun({ ...run, repeat: repeatOf(path, flags, mode) }, undefined);
+  new Progress().print(shown(lines, flags.verbose));
+  return exitCodes.failed;
+}
+
+const repeatOf = (path: string, { repeatAs, target, build }: Flags, mode: RunMode): string =>
+  repeatAs ?? `${replayLine(path, mode, target)}${build === "recorded" ? " --build recorded" : ""}`;
+
+async function replayWhole(path: string, plan: AnyPlan, flags: Flags, mode: RunMode): Promise<number> {
   const progress = new Progress();
-  progress.show("running the plan");
-  const runOf = async (each: AnyPlan) => scope.run(each, mode);
-  const isElsewhere = flags.target === undefined && differencesOf(given, plan).length > 0;
-  const ran = await (isElsewhere ? runFurtherSchedules(plan, runOf, (line) => progress.print([line])) : runOf(plan));
-  // The report runs the plan again, which must not meet the breakpoints.
-  if (isInspected) inspector.close();
-  const result = {
-    ...withRecordedCause(ran, path),
-    repeat: flags.repeatAs ?? `${replayLine(path, mode, flags.target)}${isRecorded ? " --build recorded" : ""}`,
-  };
-  const budget = passes(result) ? noBudget : limits;
-  const agreement = result.checks.find(({ name, verdict }) => name === "repeatable" && verdict === "holds");
+  const ran = await runPlan(path, plan, { flags, mode, progress });
+  const usual = join(flags.out, `${runNameOf(ran)}-replay`);
+  // The report of this replay must not replace the files that it has read.
+  const directory = isWithin(path, usual) ? `${usual}-2` : usual;
+  const isOwnSchedule = ran.schedules === undefined || !isFailure(ran);
+  const result = { ...withRecordedCause(ran, path), repeat: repeatOf(path, flags, mode) };
+  const verdict = verdictForCommand(result);
+  const agreement = result.checks.find((check) => check.name === "repeatable" && check.verdict === "holds");
   // A further schedule has another digest by design, and `--verify` changes that of Faultline's core.
-  const isComparable = flags.target === undefined && ran.seed === plan.seed && (isGuestPlan(plan) || !flags.verify);
+  const isComparable = flags.target === undefined && isOwnSchedule && (isGuestPlan(plan) || !flags.verify);
   const difference = isComparable ? noteOnDigest(path, result) : undefined;
   const notes = [agreement?.detail, noteOnDrill(path, plan), difference, noteOnShrunk(path, result)].flatMap((note) =>
     row("note", note),
   );
-  const usual = join(flags.out, `${runNameOf(result)}-replay`);
-  // The report of this replay must not replace the files that it has read.
-  const directory = isWithin(path, usual) ? `${usual}-2` : usual;
-  const kept = result.verdict === "holds" ? undefined : directory;
-  if (kept !== undefined) moveFailureAside(kept, result);
-  if (kept !== undefined && !isEmpty(budget))
-    progress.print(shown(linesOfFound({ summary: writeRun(kept, result), directory: kept })));
+  // Only the new directory has the plan of a further schedule, which --trace and --debug need.
+  const kept = isOwnSchedule ? result : { ...result, repeat: repeatOf(directory, flags, mode) };
   const summary =
-    kept === undefined ? {} : await explainRun(kept, result, { mode, budget, progress, repeat: flags.repeatAs });
-  progress.print(shown(linesOfRun({ ...result, ...summary }, kept, { notes }), flags.verbose));
-  if (flags.json) process.stdout.write(`${JSON.stringify(jsonOfRun(result, kept))}\n`);
-  return exitCodeOfVerdict(verdictForCommand(result));
-}
-
-function requireGoroutines(plan: AnyPlan, member: string, untilMs: number | undefined): void {
-  const names = isGuestPlan(plan) ? plan.members.map(({ name }) => name) : [];
-  if (names.length === 0)
-    throw new UsageError("--goroutines needs a Go server: add --target with etcd@RELEASE or the file of a Go store");
-  if (isGuestPlan(plan) && (nativeOf(plan) || plan.store?.inProcess))
-    throw new UsageError("--goroutines needs a server that runs as WebAssembly; for native guests, use --debug");
-  if (!names.includes(member)) throw new UsageError(`--goroutines ${member}: give one of ${names.join(", ")}`);
-  if (untilMs === undefined) throw new UsageError("--goroutines needs a time: add --until-ms");
-}
-
-function debugOf(plan: AnyPlan, member: string | true, { untilMs, out, attach }: Flags): TraceOptions["debug"] {
-  const names = isGuestPlan(plan) && nativeOf(plan) ? plan.members.map(({ name }) => name) : [];
-  if (names.length === 0)
-    throw new UsageError("--debug needs the plan of native guests; for WebAssembly, use --goroutines");
-  const need = isGuestPlan(plan) ? plan.store?.need : undefined;
-  const why = need === undefined ? "" : `. The plan has native guests and no JavaScript debugger, because ${need}`;
-  if (member === true) throw new UsageError(`--debug needs a node: give one of ${names.join(", ")}${why}`);
-  if (!names.includes(member)) throw new UsageError(`--debug ${member}: give one of ${names.join(", ")}`);
-  if (untilMs === undefined) throw new UsageError("--debug needs a time: add --until-ms");
-  if (attach) return { member };
-  requireWritableDirectory("--out", out);
-  return { member, directory: join(out, `debug-${member}-${untilMs}`) };
-}
-
-/** The stopped processes of a guest end with this one. */
-function untilInterrupted(): Promise<void> {
-  process.stderr.write("press Ctrl-C to end\n");
-  return withAbortSignal(async (signal) => {
-    // A handler of a signal does not keep Node alive.
-    const timer = setInterval(() => undefined, 60_000);
-    await once(signal, "abort");
-    clearInterval(timer);
-  });
-}
-
-function requireFiles(plan: AnyPlan, directory: string, untilMs: number | undefined): void {
-  if (!isGuestPlan(plan))
-    throw new UsageError("--files needs the plan of a store file or a stock etcd: add --target etcd@RELEASE");
-  if (untilMs === undefined && plan.folder === undefined) throw new UsageError("--files needs a time: add --until-ms");
-  requireNewDirectory(directory);
-}
-
-/** Shows the progress of a slow run. The messages are decoded only at its end, so Ctrl-C leaves the log lines. */
-async function followTrace(task: TraceTask): Promise<number> {
-  const [progress, slowRuns] = [new Progress(), new SlowRuns()];
-  const timer = setInterval(() => progress.show(slowRuns.activity() ?? "running the plan"), 1_000);
-  const trace = await withAbortSignal((signal) => traceOnThread(task, signal, slowRuns)).finally(() => {
-    clearInterval(timer);
-    progress.clear();
-  });
-  if (trace !== undefined) return printTrace(trace);
-  printTrace({ parts: [{ events: slowRuns.lines.slice(-(task.eventsMax ?? Infinity)).map(traceLineOf) }] });
-  const activity = slowRuns.activity();
-  progress.print([
-    activity === undefined ? "interrupted" : `interrupted while ${activity}; only the log lines so far are printed`,
-  ]);
-  return exitCodes.interrupted;
-}
-
-function printTrace({ parts, broken }: Trace): number {
-  for (const { title, events } of parts) {
-    const lines = title === undefined ? events : [title, ...events.map((event) => `  ${event}`)];
-    for (const line of lines) process.stdout.write(`${line}\n`);
+    result.verdict === "holds"
+      ? undefined
+      : await afterVerdict(verdict, () => keepRun(directory, kept, { flags, mode, progress }));
+  const place = summary && directory;
+  progress.print(shown(linesOfRun({ ...result, ...summary }, place, { notes }), flags.verbose));
+  if (flags.json) process.stdout.write(`${JSON.stringify(jsonOfRun(result, place))}\n`);
+  if (flags.resultFile !== undefined) {
+    const replayed: ReplayResult = { run: { ...summaryOf(result), history: result.history }, directory: place };
+    replaceTextFile(flags.resultFile, JSON.stringify(replayed));
   }
-  if (broken === undefined) return exitCodes.passed;
-  process.stdout.write(`broken: ${broken.rule}: ${broken.text}\n`);
-  return exitCodes.failed;
+  return exitCodeOfVerdict(verdict);
+}
+
+interface Replay {
+  readonly flags: Flags;
+  readonly mode: RunMode;
+  readonly progress: Progress;
+}
+
+async function runPlan(path: string, plan: AnyPlan, { flags, mode, progress }: Replay): Promise<RunResult<AnyPlan>> {
+  const runOne = async (each: AnyPlan) => scopeOf(each).run(each, mode);
+  progress.show("running the plan");
+  if (usesInspector(plan, flags)) return runOne(plan).finally(() => inspector.close());
+  const onSchedule = (number: number): void =>
+    progress.show(`no failure so far; trying schedule ${number} of the plan`);
+  return runKeptPlan<never>(plan, runOne, { digest: digestAt(path), onSchedule });
+}
+
+/** Shrinks and explains a run that does not hold. Ctrl-C only ends that work, so the verdict still decides the exit code. */
+function keepRun(directory: string, run: RunResult<AnyPlan>, { flags, mode, progress }: Replay) {
+  // A cluster takes seconds to shrink, which would slow down each attempt to fix a bug.
+  const isShrunk = scopeOf(run.plan).isSmall || (flags.shrinkS ?? flags.shrinkRuns) !== undefined;
+  const budget = isShrunk && !passes(run) ? shrinkLimitsOf(flags).cause : noBudget;
+  return withAbortSignal((signal) => {
+    moveFailureAside(directory, run);
+    if (!isEmpty(budget)) progress.print(shown(linesOfFound({ summary: writeRun(directory, run), directory })));
+    return explainRun(directory, run, { mode, budget, progress, signal, repeat: flags.repeatAs });
+  });
 }

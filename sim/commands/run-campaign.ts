@@ -198,7 +198,8 @@ class Simulation {
         yield guest === undefined ? batch : batch.map((task) => ({ ...task, guest }));
       }
     }
-    for await (const finished of this.#pool.run(remaining())) {
+    // With its second argument, the pool also gives the runs that have ended behind a slow one at Ctrl-C.
+    for await (const finished of this.#pool.run(remaining(), () => false)) {
       const { task, result } = finished;
       if (ended.has(task.scope)) continue;
       // Runs of other scopes are results only if they fail, so that `--seeds N` gives N results.

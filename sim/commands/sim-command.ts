@@ -8,6 +8,7 @@ import { defaultOut, fileSystemHelp, flag, simulatedTargets, targetFlag, termsHe
 import { UsageError } from "../../reports/exit-code.ts";
 import { requireWritableDirectory } from "../../reports/files/output.ts";
 import { refuseOwnCommand } from "../../reports/files/scenario-file/built-in.ts";
+import { sufficientRuns } from "../../scenarios/findings/account.ts";
 import { fileSystemKinds } from "../../scenarios/plan/hazards.ts";
 import { scopeNames } from "../../scenarios/plan/step-plan.ts";
 import { targetWithGuest } from "../campaign/etcd-builds.ts";
@@ -19,6 +20,7 @@ import {
   isOfFolder,
   knownShrinkSDefault,
   smallSeedsDefault,
+  withDefaultSearch,
 } from "./choose-campaign.ts";
 import { exhaust, smallScenarioHelp, statesMaxDefault } from "./exhaustive-command.ts";
 import { simulate } from "./run-campaign.ts";
@@ -40,7 +42,7 @@ export function run(argv: readonly string[]): Promise<number> {
     )
     .argument(
       "[scenario...]",
-      "scenarios to run, as listed by `faultline list scenarios` (default: all, or store-faults for a store file)",
+      "scenarios to run, as listed by `faultline list scenarios` (default: all, or a search for a store file)",
     )
     .addOption(
       new Option(
@@ -56,7 +58,9 @@ export function run(argv: readonly string[]): Promise<number> {
         "--shrink-s adds to that time; the search takes the named scenarios in turn; without names, or after --seeds, it combines loads and faults itself; the time begins after the runs of --seeds",
       ),
     )
-    .addOption(flag("--search-runs"))
+    .addOption(
+      flag("--search-runs", `(default for a store file without a scenario, a seed or --search-s: ${sufficientRuns})`),
+    )
     .addOption(flag("--keep-going", "(default in the search of a store or etcd)"))
     .addOption(flag("--no-keep-going", "(default in the search of Faultline's core)"))
     .addOption(targetFlag(simulatedTargets, "(default: faultline)"))
@@ -136,7 +140,9 @@ export function run(argv: readonly string[]): Promise<number> {
     const explores = flags.exhaustive && !isOfFolder(flags);
     if (!explores) refuseOwnCommand(argv);
     if (flags.out !== undefined) requireWritableDirectory("--out", flags.out);
-    return explores ? exhaustive(names, flags) : campaign(names, flags, argv);
+    if (explores) return exhaustive(names, flags);
+    // `flags` lacks `--search-s 0`, which also turns the default search off.
+    return campaign(names, "searchS" in program.opts() ? flags : withDefaultSearch(names, flags), argv);
   });
 }
 

@@ -3,6 +3,7 @@
  * descriptions in sim-command.ts, which have every option and default.
  */
 import { defaultOut } from "../../reports/cli/flags.ts";
+import { sufficientRuns } from "../../scenarios/findings/account.ts";
 
 export const simExamples = `
 Examples:
@@ -28,6 +29,7 @@ Targets (default: the core of Faultline's own store):
 For all targets:
   --search-s <n>         search for failures for n seconds
   --search-runs <n>      search in n runs, which are the same on every machine
+                         (default for a store file: ${sufficientRuns})
   --no-keep-going        end a search at its first failure that is not accepted
   --seed <n>             the seed from which a run is generated (default: 1)
   --seeds <count|range>  use several seeds, such as 100 or 100..199

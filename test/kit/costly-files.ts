@@ -63,6 +63,7 @@ export const costlyFiles: readonly string[] = [
   "test/sim/guest/go-packages.real.test.ts",
   "test/sim/guest/shrink-rounds.test.ts",
   "test/sim/guest/stores.real.test.ts",
+  "test/sim/kept-plans.real.test.ts",
   "test/sim/known-failures.test.ts",
   "test/sim/maintenance.test.ts",
   "test/sim/native/container.real.test.ts",

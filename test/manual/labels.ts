@@ -60,7 +60,7 @@ export const labelMeanings: { readonly [Name in Label]: string } = {
     "The faults that had an [effect](faults.md). An injected outage lasts from a stop or a partition until its repair; the node may serve only later. On your own nodes, it lasts as long as it was observed.",
   skipped: "The faults without an effect, or the lines of a history that are no operations.",
   impact: "In a drill, [the impact of each fault](drills.md#the-impact-of-each-fault) on the clients.",
-  tried: "The tried [points](terms.md) of a test folder.",
+  tried: "The tried [points](terms.md) of a test folder, or the [schedules](seeds.md#after-an-edit) of a kept plan.",
   states: "The states that power losses can leave at those points, and where they are only a sample.",
   damage: "The files that [`crash`](crash-command.md) found damaged.",
   scopes: "The runs and the time of each [scope](seeds.md#scopes).",

@@ -136,7 +136,8 @@ describe.each([
     }, installMs);
 
     describe.each(tested)("on Node $version", ({ path }) => {
-      test.each(examples)("$file", (example) =>
+      // The replay needs known failures, so test/sim/kept-plans.real.test.ts runs it.
+      test.each(examples.filter(({ code }) => !code.includes("replayKnown(")))("$file", (example) =>
         expect(run(project, commandOf(example), path)).resolves.toBeTypeOf("string"),
       );
     });

@@ -66,6 +66,19 @@ test("a merge names missing shards, and refuses one that occurs twice", () => {
   expect(() => mergeBlobs([])).toThrow(/nothing to merge/);
 });
 
+test("a shard that has run again keeps only the violations of its unfinished attempt", () => {
+  const { path, blob } = blobOf(1, 1, [1, 2], { isUnfinished: true });
+  const runs = blob.runs.map((run) => ({ ...run, verdict: run.seed === 2 ? "violated" : "holds" }) as const);
+  const merged = mergeBlobs([{ path, blob: { ...blob, runs } }, blobOf(1, 1, [3])]);
+  expect([merged.runs.map(({ summary }) => summary.seed), merged.missingShards.numbers]).toEqual([[2, 3], []]);
+});
+
+test("a shard of version 4 is finished", () => {
+  const path = join(temporaryFolder(), "old.json");
+  writeFileSync(path, JSON.stringify({ ...blobOf(1, 1, [1]).blob, version: 4 }));
+  expect(mergeBlobs([{ path, blob: readBlob(path) }]).missingShards.numbers).toEqual([]);
+});
+
 test("the result of a shard is read as it was written, and other files are refused", () => {
   const directory = mkdtempSync(join(tmpdir(), "faultline-blob-"));
   try {

@@ -9,7 +9,7 @@ import { seededRandom } from "../../chaos/member/random.ts";
 import { type CampaignOrder, runCampaign } from "../../reports/campaign/campaign.ts";
 import { runMerge } from "../../reports/campaign/merge-command.ts";
 import { RunList } from "../../reports/campaign/run-list.ts";
-import { runTrial } from "../../reports/campaign/trial.ts";
+import { runTrial, trialStages } from "../../reports/campaign/trial.ts";
 import type { RunSink, Stage, World } from "../../reports/campaign/world.ts";
 import { Progress } from "../../reports/cli/command.ts";
 import { KnownCauses } from "../../reports/files/known-causes.ts";
@@ -193,6 +193,16 @@ test("a violated trial fails a campaign whose other runs hold, and its JSON appe
   const broken = { ...other, scenario: "store-trial" };
   expect(await scenariosOf([broken, passed])).toEqual([1, ["outage", "store-trial"]]);
   expect(await scenariosOf([broken, other])).toEqual([1, ["outage"]]);
+});
+
+test("a violated trial counts also if Ctrl-C precedes the campaign", async () => {
+  const keep = async (run: RunResult) => ({ summary: explainedSummaryOf(run), directory: undefined });
+  const warned = { run: trial, found: undefined, warning: "", keep, discard: async (run: RunResult) => summaryOf(run) };
+  const { code, stdout } = await search([], (stage) => ({
+    stages: [...trialStages(warned, stage.world), stage],
+    signal: AbortSignal.abort(),
+  }));
+  expect([code, stdout]).toEqual([1, expect.stringMatching(/^violated 1 run/m)]);
 });
 
 test("a stage shows its progress every 30 s, and never promises 0 s", async () => {

@@ -9,6 +9,7 @@ import { serialisePlan } from "../../scenarios/plan/plan-format.ts";
 import { at } from "../../scenarios/plan/timeline.ts";
 import type { RunSummary } from "../../scenarios/run.ts";
 import { planOf } from "../../sim/cluster/runner.ts";
+import { chooseCampaign, withDefaultSearch } from "../../sim/commands/choose-campaign.ts";
 import { scopes } from "../../sim/scopes.ts";
 import { catchOutput, type Printed, printedBy } from "../kit/printed.ts";
 import { run } from "../kit/run-command.ts";
@@ -94,15 +95,22 @@ describe("faultline sim", () => {
     expect(printed.stderr).toContain("verified the two runs of the plan were equal");
   });
 
-  test("an interrupted shard leaves no results that could be merged", async () => {
-    const blob = join(folder, "blob.json");
-    writeFileSync(blob, '{"format":"faultline-shard"}');
-    const args = ["sim", "steady", "--seeds", "60", "--jobs", "1", "--shard", "1/1", "--blob", blob, "--out", folder];
-    // With --json, the first output is the result of the first seed.
-    vi.mocked(process.stdout.write).mockImplementationOnce(() => process.emit("SIGINT"));
-    expect(await run([...args, "--json"])).toBe(130);
-    expect(existsSync(blob)).toBe(false);
-    expect(readFileSync(join(folder, "junit.xml"), "utf8")).toContain("59 of 60 runs did not take place");
+  test("the runs of a range are made on demand", async () => {
+    const { seeds } = await chooseCampaign(["steady"], { seeds: { from: 1, to: 2 ** 40 }, shard: "1/2" });
+    const [first] = seeds.batches;
+    expect([seeds.count, first?.slice(0, 2).map(({ seed }) => seed)]).toEqual([2 ** 39, [2, 4]]);
+  });
+
+  test.for([
+    [[], { target: "./kv.ts" }, 150],
+    [[], { target: "redis", known: "known" }, 150],
+    [[], { target: "./kv.ts", searchRuns: 3 }, 3],
+    [[], { target: "./kv.ts", seed: 3 }, undefined],
+    [["steady"], { target: "./kv.ts" }, undefined],
+    [[], { target: "etcd@3.7.5" }, undefined],
+    [[], {}, undefined],
+  ] as const)("the scenarios %j with %j get a search of %s runs", ([names, flags, runs]) => {
+    expect(withDefaultSearch(names, flags).searchRuns).toBe(runs);
   });
 
   test("refuses unknown scenarios, invalid seeds, and --seed together with a range of --seeds", async () => {

@@ -23,7 +23,7 @@ test.each([
   { runs: 20_003, largest: 8 },
 ])("the batches of $runs clusters contain each seed once and in order, $largest at most", ({ runs, largest }) => {
   const tasks = tasksOf(runs);
-  const batches = [...clusterBatches(tasks)];
+  const batches = [...clusterBatches(tasks, runs)];
   expect(batches.flat()).toEqual(tasks);
   expect(Math.max(...batches.map(({ length }) => length))).toBe(largest);
 });

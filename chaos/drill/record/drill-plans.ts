@@ -136,8 +136,12 @@ export async function drillOne(plan: Plan, options: DrillOptions, onFinalReads?:
       directory: directory.path,
       signal: AbortSignal.any([signal, failing.signal]),
     });
-    if (failure !== undefined) throw failure;
-    writing(out, () => history.close());
+    record(() => history.close());
+    const requireWritten = (): void => {
+      if (failure !== undefined) throw failure;
+    };
+    // The campaign must learn of a violation, so it gets this error only when it asks for the directory.
+    if (checked.verdict !== "violated") requireWritten();
     const { path } = directory;
     // The exit code of a violation outranks that of a failed repair.
     const isHalted = checked.cluster?.problem !== undefined && checked.verdict !== "violated";
@@ -152,6 +156,7 @@ export async function drillOne(plan: Plan, options: DrillOptions, onFinalReads?:
         ? new ClusterError("the drill has stopped to protect the cluster; see its problem above")
         : clusterFailure,
       async keep(run) {
+        requireWritten();
         const repeatPlan = repeatCommandOf(join(path, "plan.json"), options);
         const kept = { ...run, repeat: repeatOf(plan, options) ?? repeatPlan, repeatPlan };
         const summary = await explained(kept, path).catch((error: unknown) =>
@@ -159,7 +164,8 @@ export async function drillOne(plan: Plan, options: DrillOptions, onFinalReads?:
         );
         return { summary, directory: path };
       },
-      discard(run) {
+      async discard(run) {
+        requireWritten();
         writing(out, () => rmSync(path, { recursive: true }));
         return explained({ ...run, plan }, undefined);
       },

@@ -21,7 +21,7 @@ test("a package with cgo runs natively, unless WebAssembly is asked for", { time
   skip(reason !== undefined, reason);
   const folder = temporaryFolder(files);
   cpSync(join(import.meta.dirname, "../guest/tiny-store"), folder, { recursive: true });
-  const words = ["sim", "--jobs", "1", "--target", join(folder, "tiny.mjs"), "--out", temporaryFolder()];
+  const words = ["sim", "--seed", "1", "--jobs", "1", "--target", join(folder, "tiny.mjs"), "--out", temporaryFolder()];
   expect(await printedBy(() => run([...words, "--verify"]))).toMatchObject({
     code: 0,
     stderr: expect.stringMatching(/cannot run as WebAssembly \(.* uses cgo\), so it runs natively, without .*leaks\n/),

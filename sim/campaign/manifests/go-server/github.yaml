@@ -28,7 +28,7 @@ jobs:
         with: { go-version: stable }
       - run: npm ci
       # Compiles the server and runs one seed. A violation (exit code 1) must not keep the shards from searching.
-      - run: npm exec --no -- faultline sim --target "$TARGET" --no-shrink --drills 0 || test $? = 1
+      - run: npm exec --no -- faultline sim --target "$TARGET" --seed 1 --no-shrink --drills 0 || test $? = 1
       - uses: actions/upload-artifact@v6
         with:
           name: builds

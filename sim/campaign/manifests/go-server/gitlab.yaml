@@ -25,7 +25,7 @@ compile:
   script:
     - apt-get update && apt-get install --yes --no-install-recommends golang-go
     # Compiles the server and runs one seed. A violation (exit code 1) must not keep the shards from searching.
-    - npm exec --no -- faultline sim --target "$TARGET" --no-shrink --drills 0 || test $? = 1
+    - npm exec --no -- faultline sim --target "$TARGET" --seed 1 --no-shrink --drills 0 || test $? = 1
   artifacts: { paths: [faultline-builds], expire_in: 1 week }
 
 shard:

@@ -14,7 +14,7 @@ RUN npm ci
 ARG TARGET=./kv.ts
 ENV FAULTLINE_CACHE=faultline-builds
 # Compiles the server and runs one seed. A violation (exit code 1) must not keep the shards from searching.
-RUN npm exec --no -- faultline sim --target "$TARGET" --no-shrink --drills 0 || test $? = 1
+RUN npm exec --no -- faultline sim --target "$TARGET" --seed 1 --no-shrink --drills 0 || test $? = 1
 
 # The shards need no Go. They find the build only if the sources have the same path.
 FROM node:26-bookworm-slim

@@ -1,0 +1,79 @@
+/*
+ * Runs a kept plan. Each edit of a program changes its timing and its random numbers, so the plan can miss a bug that is
+ * still there. A plan that shows no failure therefore runs again with further schedules. They depend only on the plan.
+ */
+
+import { effortOf } from "../../reports/campaign/budget.ts";
+import { isFailure } from "../../reports/campaign/run-list.ts";
+import { rescheduled } from "../../scenarios/findings/shrink/time-cuts.ts";
+import { withCommands } from "../../scenarios/folder/search/plans.ts";
+import { type AnyPlan, isStepPlan } from "../../scenarios/plan/any-plan.ts";
+import type { PlannedCommands } from "../../scenarios/plan/folder-plan.ts";
+import type { Plan } from "../../scenarios/plan/plan.ts";
+import type { RunResult } from "../../scenarios/run.ts";
+import { SimRandom } from "../random.ts";
+
+/** A plan that needs a certain one of three nodes as its leader has it in every third schedule. */
+export const furtherSchedulesMax = 32;
+/** A shrunk plan gets all schedules within this effort, and a whole plan of a search gets a few. */
+const effortMax = 12_000;
+
+/** What a caller knows about a kept plan. */
+export interface KeptPlanOptions {
+  /** Of the run that wrote the plan. A run that repeats it exactly needs no further schedule. */
+  readonly digest?: string | undefined;
+  /** Precedes each further schedule. The plan's own one has the number 1. */
+  onSchedule?(number: number): void;
+}
+
+/**
+ * Returns the first run that fails, or else the first that holds, or else that of the plan's own schedule. The steps of a
+ * small scope are its schedule, so it has no others.
+ *
+ * @param run returns undefined after an abort
+ */
+export async function runKeptPlan<Aborted extends undefined>(
+  plan: AnyPlan,
+  run: (plan: AnyPlan) => Promise<RunResult<AnyPlan> | Aborted>,
+  { digest, onSchedule }: KeptPlanOptions = {},
+): Promise<RunResult<AnyPlan> | Aborted> {
+  const own = await run(plan);
+  if (own === undefined || own.verdict === "violated" || isFailure(own) || isStepPlan(plan)) return own;
+  if (digest !== undefined && own.digest === digest) return own;
+  let [best, schedules, effort]: [RunResult<AnyPlan>, number, number] = [own, 1, 0];
+  for (const further of furtherSchedulesOf(plan).take(furtherSchedulesMax)) {
+    onSchedule?.(schedules + 1);
+    const result = await run(further);
+    if (result === undefined) break;
+    schedules += 1;
+    if (isFailure(result)) return { ...result, schedules };
+    if (best.verdict !== "holds" && result.verdict === "holds") best = result;
+    effort += effortOf(result);
+    if (effort >= effortMax) break;
+  }
+  return { ...best, schedules };
+}
+
+/**
+ * Another seed gives other delays and another first leader. `rescheduled` keeps that leader, and moves the plan against the
+ * timers of the nodes. The faults of a folder wait for a step with a certain number, which an edit raises or lowers.
+ */
+function* furtherSchedulesOf(plan: Plan): Generator<Plan> {
+  const random = new SimRandom(plan.seed).fork("schedules");
+  for (let round = 1; ; round++) {
+    const reseeded = { ...plan, seed: (plan.seed + round) % 2 ** 32 };
+    if (plan.commands === undefined) yield round % 4 === 0 ? rescheduled(plan, random) : reseeded;
+    else {
+      yield* withMovedPoints(plan, plan.commands, round);
+      yield* withMovedPoints(plan, plan.commands, -round);
+      if (round % 2 === 0) yield reseeded;
+    }
+  }
+}
+
+/** Moves the faults of the drivers by so many steps. Empty if there are none, or if one would precede the first step. */
+function withMovedPoints(plan: Plan, { pointFaults }: PlannedCommands, steps: number): Plan[] {
+  const moved = pointFaults.map((it) => (it.during === "drivers" ? { ...it, point: it.point + steps } : it));
+  const isPossible = moved.some(({ during }) => during === "drivers") && moved.every(({ point }) => point >= 1);
+  return isPossible ? [withCommands(plan, { pointFaults: moved })] : [];
+}
