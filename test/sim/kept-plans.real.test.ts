@@ -79,18 +79,6 @@ test("the commands find the bug after an edit, and count the schedules after the
   expect(traced.stderr).not.toContain("schedules");
   expect([500, 9_000].map((ms) => faultline(`replay known/lost --until-ms ${ms}`).status)).toEqual([0, 1]);
 
-  use("edited");
-  const further = faultline("replay known/lost");
-  expect([further.status, further.stderr]).toEqual([
-    1,
-    expect.stringMatching(/schedules of the plan, and the last one fails/),
-  ]);
-  const [, repeat = ""] = /^ +repeat +.*faultline (replay .*)/m.exec(further.stderr) ?? [];
-  expect(JSON.parse(faultline(`${repeat} --json`).stdout)).toMatchObject({ verdict: "violated" });
-  expect(faultline(repeat).stderr).not.toContain("schedules");
-  const known = faultline(`${sim} --search-s 0 --known known --json`);
-  expect(JSON.parse(known.stdout.split("\n")[0] ?? "")).toMatchObject({ known: "lost", verdict: "violated" });
-
   use("repaired");
   expect(faultline("replay known/lost")).toMatchObject({
     status: 0,
@@ -100,6 +88,17 @@ test("the commands find the bug after an edit, and count the schedules after the
     status: 0,
     stderr: expect.stringContaining("tried    lost: 33 schedules of the plan, and none of them fails"),
   });
+
+  use("edited");
+  const further = faultline("replay known/lost");
+  expect([further.status, further.stderr]).toEqual([
+    1,
+    expect.stringMatching(/schedules of the plan, and the last one fails/),
+  ]);
+  const [, repeat = ""] = /^ +repeat +.*faultline (replay .*)/m.exec(further.stderr) ?? [];
+  expect(faultline(repeat)).toMatchObject({ status: 1, stderr: expect.not.stringContaining("schedules") });
+  const known = faultline(`${sim} --search-s 0 --known known --json`);
+  expect(JSON.parse(known.stdout.split("\n")[0] ?? "")).toMatchObject({ known: "lost", verdict: "violated" });
 });
 
 test("the manual's test fails after the edit, and passes after the repair", async () => {

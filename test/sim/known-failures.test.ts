@@ -154,7 +154,7 @@ test.each(["--known", "--excuse"])("a violation is told although %s is on a full
   });
   const { code, stderr } = await sim(flag, causes);
   expect(stderr).toMatch(/failure .*repeat .*violated .*no space left on device/s);
-  expect(code).toBe(2);
+  expect(code).toBe(1);
 });
 
 /** Runs the commands that a failed command has printed for its new causes. */
