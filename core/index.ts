@@ -3,6 +3,7 @@
  */
 export { releaseOf } from "./apply/cluster-version.ts";
 export { decodeCommand, isWrite } from "./apply/command.ts";
+export { storedMembers } from "./apply/membership.ts";
 export { keyEntryCheck, type LoggedRequest, logPlaceKeys, restoredLog, restoreState } from "./apply/restore.ts";
 export { assert, InvariantViolation, unreachable } from "./assert.ts";
 export type { AuthChange } from "./auth/change.ts";
@@ -76,9 +77,11 @@ export { versionOf } from "./server/member-identity.ts";
 export { isReadOnlyTxn } from "./server/reads.ts";
 export { finish, type Sliced } from "./sliced.ts";
 export { type MemberStart, type MemberStarted, startMember } from "./start.ts";
+export { BackendRepair } from "./storage/backend-repair.ts";
 export { readLog } from "./storage/log-reader.ts";
 export { parseSegmentName } from "./storage/log-record.ts";
 export type { DoubtfulBytes } from "./storage/log-store.ts";
 export { frameEnd, hasEmptySector } from "./storage/record.ts";
+export { damagedRecordText, openRecord, recordChecksumBytes, sealRecord } from "./storage/record-checksum.ts";
 export { installedAtName } from "./storage/snapshot.ts";
 export { withFields } from "./with-fields.ts";

@@ -48,6 +48,7 @@ import { RollbackDetector } from "./server/rollback.ts";
 import type { Snapshots } from "./server/snapshots.ts";
 import type { StatusEvents } from "./server/status-events.ts";
 import { type BackgroundWork, hasWork, type StepBudget } from "./step-budget.ts";
+import { isRepairRequest } from "./storage/backend-repair.ts";
 import type { OpenedLog } from "./storage/open-log.ts";
 import type { WatchHub } from "./watch/hub.ts";
 
@@ -283,6 +284,10 @@ export class Member extends MemberView {
   }
 
   #receive(message: PeerMessage): void {
+    if (message.type === "appendRejected" && isRepairRequest(message)) {
+      this.#snapshots.handleRepairRequest(message);
+      return;
+    }
     const sign = this.#rollback.signIn(message);
     if (sign !== undefined) {
       this.#end("rolledBack", rollbackText(sign, message, this.members));

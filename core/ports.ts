@@ -61,6 +61,9 @@ export const backendKeyBytesMax = 1_978;
  * so far as one atomic batch, and only between two steps: when it chooses to, or immediately after a `syncBackend`
  * output. After a crash the backend contains the commits up to some point, at least up to the last one reported as
  * durable. A key has 1 to {@link backendKeyBytesMax} bytes.
+ *
+ * No read returns a damaged record (storage/record-checksum.ts): it throws an error of the world. The world then drops
+ * the member with its outputs and uncommitted writes, and runs storage/backend-repair.ts.
  */
 export interface Backend extends BackendReader {
   /** Like `get`, but without a copy. The bytes are valid only until the backend is used again. */

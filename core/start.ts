@@ -6,6 +6,7 @@
 import { compareReleases, releaseOf } from "./apply/cluster-version.ts";
 import { forceNewCluster } from "./apply/force-new-cluster.ts";
 import { StateMachine } from "./apply/state-machine.ts";
+import { emptyBytes } from "./bytes/bytes.ts";
 import { checkMemberConfig } from "./config.ts";
 import { reached } from "./coverage/reached.ts";
 import { hexOf, type MemberId } from "./ids.ts";
@@ -50,6 +51,9 @@ export function startMember(start: MemberStart): MemberStarted {
   if (wrong !== undefined) return { ok: false, reason: `configuration: ${wrong}` };
   const refusal = refusalOfStart(start.history ?? {});
   if (refusal !== undefined) return { ok: false, reason: refusal };
+  // The load reads all records of the other buckets. A lookup would take a record with a damaged key for an absent one.
+  for (const bucket of ["meta", "cluster", "auth"] as const)
+    start.backend.scanLent(bucket, { from: emptyBytes, to: undefined }, () => true);
   const machine = new StateMachine({ backend: start.backend, config: start.config, bootstrapMembers: start.members });
   const own = releaseOf(versionOf(start.identity));
   if (own === undefined) return { ok: false, reason: `${versionOf(start.identity)} is not a version such as 3.6.14` };

@@ -6,11 +6,13 @@
  * Each content of the backend has a directory `db-N`; the highest N is the current one. A received snapshot is written
  * to `db-N.part` and takes effect by one rename. After a crash the backend therefore has either the old or the new
  * content, completely. The next start removes the other directories once it has checked the current one.
+ *
+ * Each stored record has a checksum (backend/records.ts). A read of a damaged one throws DamagedBackend.
  */
 
 import { mkdirSync, readdirSync, renameSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import type { RootDatabase } from "lmdb";
+import type { Database } from "lmdb";
 import {
   assert,
   type Backend,
@@ -20,6 +22,7 @@ import {
   backendKeyBytesMax,
   buckets,
   bytesOfText,
+  emptyBytes,
   textOfBytes,
   type Visit,
 } from "../../core/index.ts";
@@ -31,42 +34,62 @@ import {
   createAt,
   discard,
   type Environment,
-  lmdbRange,
+  movedTo,
   openAt,
   pageBytesOf,
   pooledDatabase,
   sizeOf,
 } from "./backend/lmdb-environment.ts";
+import { backendFormat, type ReadTransaction, sealedLent } from "./backend/records.ts";
+import { contentName, newestContent, retireContent } from "./backend/replace-damaged.ts";
 import { copyPending, newPending, type PendingBuckets, plain, scanMerged } from "./backend/write-buffer.ts";
 import { freeBytes } from "./disk/disk-reserve.ts";
 import { syncDirectory, syncFile } from "./disk/sync.ts";
 import { writeToStandardError } from "./log/line-file.ts";
-import { BackendError } from "./start-error.ts";
+import { BackendError, type DamagedBackend } from "./start-error.ts";
 
 type Bytes = Uint8Array;
 type Range = { readonly from: Bytes; readonly to: Bytes | undefined };
 
-const currentName = /^db-([0-9]+)$/;
-
 /**
- * Opens the newest complete content below the directory, or creates an empty one.
+ * Opens the newest complete content below the directory, or creates an empty one. It migrates a content
+ * without checksums.
  *
  * @returns `created`: whether it was created
  */
 export function openBackend(directory: string): { readonly backend: LmdbBackend; readonly created: boolean } {
   mkdirSync(directory, { recursive: true, mode: 0o700 });
-  const numbers: number[] = [];
-  for (const name of readdirSync(directory)) {
-    const match = currentName.exec(name);
-    if (match?.[1] !== undefined) numbers.push(Number(match[1]));
-  }
-  const newest = numbers.length === 0 ? 1 : Math.max(...numbers);
-  const environment = (numbers.length === 0 ? createAt : openAt)(join(directory, `db-${newest}`));
+  const found = newestContent(directory);
+  const newest = Math.max(found, 1);
+  const environment = (found === 0 ? createAt : openAt)(join(directory, `db-${newest}`));
   // A killed process may have left its last commit in the page cache only. The log may soon be truncated up to that
   // commit.
   syncFile(join(environment.directory, "data.mdb"));
   syncDirectory(directory);
-  return { backend: new LmdbBackend(directory, newest, environment), created: numbers.length === 0 };
+  const backend = new LmdbBackend(directory, newest, environment);
+  if (environment.records.format < backendFormat) addChecksums(backend);
+  return { backend, created: found === 0 };
+}
+
+/** Installs a copy of the content. A crash before its end leaves the old file as it was. */
+function addChecksums(backend: LmdbBackend): void {
+  try {
+    const install = backend.beginInstall();
+    for (const bucket of buckets) {
+      backend.scanLent(bucket, { from: emptyBytes, to: undefined }, (key, value) => {
+        install.put(bucket, key, value);
+        return true;
+      });
+    }
+    install.finish();
+  } catch (error) {
+    const { usedBytes } = backend.size();
+    backend.close();
+    if (!(error instanceof BackendError)) throw error;
+    throw new BackendError(
+      `cannot add checksums to the backend of an earlier release, which needs about ${usedBytes} bytes of free disk space: ${error.message}; the backend was not changed`,
+    );
+  }
 }
 
 export class LmdbBackend implements Backend {
@@ -83,11 +106,24 @@ export class LmdbBackend implements Backend {
    * commit to the old one would let the log be truncated beyond the end of the new one.
    */
   #isReplacing = false;
+  /** After a failed read, the buffer may hold half of an applied entry. */
+  #damage: DamagedBackend | undefined;
+  /** Called when a read first finds a damaged record, before it throws. */
+  onDamage: (damage: DamagedBackend) => void = () => {};
 
   constructor(directory: string, number: number, environment: Environment) {
     this.#directory = directory;
     this.#number = number;
-    this.#environment = environment;
+    this.#environment = this.#watched(environment);
+  }
+
+  #watched(environment: Environment): Environment {
+    environment.records.onDamage = (damage) => {
+      if (this.#damage !== undefined) return;
+      this.#damage = damage;
+      this.onDamage(damage);
+    };
+    return environment;
   }
 
   /** The directory of all contents. */
@@ -98,8 +134,8 @@ export class LmdbBackend implements Backend {
   /** Removes old contents, and new ones that a crash left unfinished. */
   removeStale(): void {
     for (const name of readdirSync(this.#directory)) {
-      const stale = name.endsWith(".part") || (currentName.test(name) && name !== `db-${this.#number}`);
-      if (stale) rmSync(join(this.#directory, name), { recursive: true });
+      const stale = name.endsWith(".part") || (contentName.test(name) && name !== `db-${this.#number}`);
+      if (stale) retireContent(join(this.#directory, name));
     }
     syncDirectory(this.#directory);
   }
@@ -128,17 +164,21 @@ export class LmdbBackend implements Backend {
 
   /** LMDB's fast read returns one reused buffer, whose `length` is that of the value. */
   #storedLent(bucket: Bucket, key: Bytes): Bytes | undefined {
-    const lent = this.#environment.databases[bucket].getBinaryFast(key);
-    return lent === undefined ? undefined : new Uint8Array(lent.buffer, lent.byteOffset, lent.length);
+    const { databases, records } = this.#environment;
+    const lent = databases[bucket].getBinaryFast(key);
+    if (lent !== undefined) return records.open(bucket, key, new Uint8Array(lent.buffer, lent.byteOffset, lent.length));
+    records.checkAround(bucket, databases[bucket], key);
+    return undefined;
   }
 
   scan(bucket: Bucket, range: Range, visit: Visit): void {
-    scanMerged(this.#environment.databases[bucket].getRange(lmdbRange(range)), this.#pending[bucket], range, visit);
+    const environment = this.#environment;
+    scanChecked({ environment, pending: this.#pending }, environment.databases[bucket], bucket, range, visit);
   }
 
   scanLent(bucket: Bucket, range: Range, visit: Visit): void {
-    const stored = pooledDatabase(this.#environment, bucket).getRange(lmdbRange(range));
-    scanMerged(stored, this.#pending[bucket], range, visit);
+    const environment = this.#environment;
+    scanChecked({ environment, pending: this.#pending }, pooledDatabase(environment, bucket), bucket, range, visit);
   }
 
   put(bucket: Bucket, key: Bytes, value: Bytes): void {
@@ -153,10 +193,11 @@ export class LmdbBackend implements Backend {
   /**
    * Writes the buffer in one durable transaction.
    *
-   * @throws if the disk fails
+   * @throws if the disk fails, or a read has found damage
    */
   commit(): void {
     if (this.pendingWrites === 0) return;
+    if (this.#damage !== undefined) throw this.#damage;
     if (this.#isReplacing) throw new BackendError("its replacement failed halfway");
     const { root, databases } = this.#environment;
     try {
@@ -166,7 +207,7 @@ export class LmdbBackend implements Backend {
           for (const [text, { value }] of this.#pending[bucket].entries()) {
             const key = bytesOfText(text);
             if (value === undefined) database.removeSync(key);
-            else database.putSync(key, value);
+            else database.putSync(key, sealedLent(bucket, key, value));
             this.#sinceRewrite?.push({ bucket, key, value });
           }
         }
@@ -270,7 +311,7 @@ export class LmdbBackend implements Backend {
       syncDirectory(this.#directory);
       this.#isReplacing = false;
       const previous = this.#environment;
-      this.#environment = { ...environment, directory: finished };
+      this.#environment = this.#watched(movedTo(environment, finished));
       this.#number = number;
       this.#pending = newPending();
       this.#size = undefined;
@@ -301,7 +342,7 @@ export class LmdbBackend implements Backend {
 class View implements BackendView {
   readonly #environment: Environment;
   readonly #pending: PendingBuckets;
-  readonly #transaction: ReturnType<RootDatabase["useReadTransaction"]>;
+  readonly #transaction: ReadTransaction;
   readonly #closed: () => void;
   #open = true;
 
@@ -316,24 +357,25 @@ class View implements BackendView {
     this.#checkReadable();
     const write = this.#pending[bucket].get(textOfBytes(key));
     if (write !== undefined) return write.value;
-    const value = this.#environment.databases[bucket].get(key, { transaction: this.#transaction });
-    return value === undefined ? undefined : plain(value);
+    const { databases, records } = this.#environment;
+    const stored = databases[bucket].get(key, { transaction: this.#transaction });
+    if (stored !== undefined) return records.open(bucket, key, plain(stored));
+    records.checkAround(bucket, databases[bucket], key, this.#transaction);
+    return undefined;
   }
 
   scan(bucket: Bucket, range: Range, visit: Visit): void {
     this.#checkReadable();
-    const stored = this.#environment.databases[bucket].getRange({
-      ...lmdbRange(range),
-      transaction: this.#transaction,
-    });
-    scanMerged(stored, this.#pending[bucket], range, visit);
+    scanChecked(this.#content(), this.#environment.databases[bucket], bucket, range, visit);
   }
 
   scanLent(bucket: Bucket, range: Range, visit: Visit): void {
     this.#checkReadable();
-    const transaction = this.#transaction;
-    const stored = pooledDatabase(this.#environment, bucket).getRange({ ...lmdbRange(range), transaction });
-    scanMerged(stored, this.#pending[bucket], range, visit);
+    scanChecked(this.#content(), pooledDatabase(this.#environment, bucket), bucket, range, visit);
+  }
+
+  #content(): Content {
+    return { environment: this.#environment, pending: this.#pending, transaction: this.#transaction };
   }
 
   close(): void {
@@ -350,6 +392,25 @@ class View implements BackendView {
     assert(this.#open, "a closed view must not be read");
     if (this.#environment.closed) throw new BackendError("the backend is closed");
   }
+}
+
+/** What a scan reads. Without a transaction it reads the last commit. */
+interface Content {
+  readonly environment: Environment;
+  readonly pending: PendingBuckets;
+  readonly transaction?: ReadTransaction;
+}
+
+function scanChecked(
+  { environment: { records }, pending, transaction }: Content,
+  database: Database<Bytes, Bytes>,
+  bucket: Bucket,
+  range: Range,
+  visit: Visit,
+): void {
+  records.checkAround(bucket, database, range.from, transaction);
+  const stored = database.getRange({ start: range.from, ...(transaction && { transaction }) });
+  scanMerged(stored, (key, bytes) => records.open(bucket, key, bytes), pending[bucket], range, visit);
 }
 
 /** Small copies come from Node's pool: with one allocation for each of 300,000 values, a garbage collection takes 0.1 s. */

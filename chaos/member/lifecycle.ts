@@ -29,11 +29,12 @@ export class RunningMember {
   readonly ended: Promise<number>;
   #current: MemberProcess;
   #stopReason: string | undefined;
+  readonly #stopping = new AbortController();
   #hasEnded = false;
 
   /** @throws StartError, BackendError or LogError if the member cannot start; everything it opened is closed then */
   static async start(setup: MemberSetup): Promise<RunningMember> {
-    return new RunningMember(setup, await startIncarnation(setup, setup.onLoaded));
+    return new RunningMember(setup, await startIncarnation(setup, { onLoaded: setup.onLoaded }));
   }
 
   private constructor(setup: MemberSetup, first: MemberProcess) {
@@ -60,27 +61,34 @@ export class RunningMember {
   /** Begins an orderly shutdown. @param reason for the log, for example the name of a signal */
   stop(reason: string): void {
     this.#stopReason ??= reason;
+    this.#stopping.abort();
     this.#current.stop(reason);
   }
 
   /**
-   * Starts the member again if it asks for it. A second request within a short time means that another process uses the
-   * same id.
+   * Starts the member again if it asks for it, or has found damage. A second request within a short time means that
+   * another process uses the same id.
    */
   async #run(setup: MemberSetup): Promise<number> {
     let restartedMs = Number.NEGATIVE_INFINITY;
     for (;;) {
       const end = await this.#current.ended;
-      if (end !== "again") return end;
+      if (typeof end === "number") return end;
       if (this.#stopReason !== undefined) return 0;
-      if (performance.now() - restartedMs < restartLoopMs) {
+      if (end === "again" && performance.now() - restartedMs < restartLoopMs) {
         throw new StartError(
           "cannot start",
           "other members repeatedly report a later incarnation of this member: another process runs with the same id",
         );
       }
-      restartedMs = performance.now();
-      this.#current = await startIncarnation(setup);
+      if (end === "again") restartedMs = performance.now();
+      const { signal } = this.#stopping;
+      try {
+        this.#current = await startIncarnation(setup, { signal });
+      } catch (error) {
+        if (signal.aborted && error === signal.reason) return 0;
+        throw error;
+      }
       if (this.#stopReason !== undefined) this.#current.stop(this.#stopReason);
     }
   }
@@ -92,7 +100,7 @@ export class RunningMember {
  */
 async function startIncarnation(
   { flags, log, environment }: MemberSetup,
-  onLoaded?: () => void,
+  { onLoaded, signal }: { readonly onLoaded?: (() => void) | undefined; readonly signal?: AbortSignal },
 ): Promise<MemberProcess> {
   const tooFew = descriptorProblem(descriptorLimit());
   if (tooFew !== undefined) throw new StartError("cannot start", tooFew);
@@ -105,7 +113,7 @@ async function startIncarnation(
       throw problem === undefined ? error : new StartError("cannot start", problem);
     });
     onLoaded?.();
-    return await startMemberProcess(flags, log, clientAddresses, environment);
+    return await startMemberProcess(flags, log, clientAddresses, environment, signal);
   } catch (error) {
     clientAddresses.close();
     throw error;

@@ -69,9 +69,12 @@ const graceMs = 2_000;
 /** etcd logs a warning for a sync that takes longer. */
 const slowSyncMs = 1_000;
 
+/** The exit code, or why the caller must start the member once more: a later incarnation, or a damaged backend. */
+type ProcessEnd = number | "again" | "damaged";
+
 export class MemberProcess {
-  /** Resolves with the exit code when everything is closed. "again": the caller must start the member once more. */
-  readonly ended: Promise<number | "again">;
+  /** Resolves when everything is closed. */
+  readonly ended: Promise<ProcessEnd>;
   readonly #start: ProcessStart;
   readonly #member: Member;
   readonly #clock: MemberClock;
@@ -92,7 +95,7 @@ export class MemberProcess {
   /** Time of the first tick. */
   #startedMs: number | undefined;
   #markRenewal: MarkRenewal | undefined;
-  #end: (exitCode: number | "again") => void = () => {};
+  #end: (exitCode: ProcessEnd) => void = () => {};
   #ending = false;
   #isServing = false;
   #stopTickAdvance: () => void = () => {};
@@ -106,6 +109,7 @@ export class MemberProcess {
     await process.#listeners.open().catch((error: Error) => {
       throw new StartError("listen failed", error.message);
     });
+    start.directory.backend.onDamage = ({ finding }) => process.#stopForRepair(finding);
     process.#network.start();
     process.#loop.start(core.outputs);
     process.#stopTickAdvance = advanceTicks({
@@ -430,10 +434,11 @@ export class MemberProcess {
    * Runs a shutdown, once, and ends with its result. If a step fails, the process must still end: nothing is
    * acknowledged any more.
    */
-  #endAfter(shutdown: () => Promise<number | "again">): void {
+  #endAfter(shutdown: () => Promise<ProcessEnd>, { isRestart = false } = {}): void {
     if (this.#ending) return;
     this.#ending = true;
-    this.#start.serviceManager.stopping();
+    // systemd would kill a process that announces its end and then continues.
+    if (!isRestart) this.#start.serviceManager.stopping();
     shutdown().then(this.#end, (error: unknown) => {
       this.#start.log.fatal("cannot stop in order", { error: messageOf(error) });
       this.#end(exitCodes.failed);
@@ -492,6 +497,23 @@ export class MemberProcess {
       const exitCode = await this.#close();
       return exitCode === exitCodes.asked ? "again" : exitCode;
     });
+  }
+
+  /** Ends like a crash, because the failed read may have interrupted an entry. The next start repairs the backend. */
+  #stopForRepair(finding: string): void {
+    this.#loop.stop();
+    this.#start.log.error("restarting: the backend is damaged", { error: finding });
+    this.#endAfter(
+      async () => {
+        this.#listeners.stopListening();
+        await this.#disk.close();
+        this.#callBridge.abandon();
+        await this.#grpc.stop(0);
+        this.#closeRest();
+        return "damaged";
+      },
+      { isRestart: true },
+    );
   }
 
   /** Makes the reason durable, so that no later start replaces the data. Returns the reason to report. */

@@ -25,6 +25,16 @@ export class BackendError extends Error {
   override readonly name = "BackendError";
 }
 
+/** A record or a page of the backend is proven to be damaged. A member repairs that; the message is for the tools. */
+export class DamagedBackend extends BackendError {
+  /** The place and the problem, without a remedy. */
+  readonly finding: string;
+  constructor(finding: string) {
+    super(`${finding}; start the member, which asks its cluster for an intact copy, or use another member or a backup`);
+    this.finding = finding;
+  }
+}
+
 /** An invalid file in the directory of a log. The message names it. */
 export class LogError extends Error {
   override readonly name = "LogError";

@@ -3,6 +3,7 @@
  * lifecycle.ts loads this file after it has bound the addresses for clients, because loading takes a large part of the start.
  */
 import { join } from "node:path";
+import type { MemberRecord } from "../../core/index.ts";
 import { defragment } from "./backend/defragment.ts";
 import { heapLimitWarning } from "./backend/heap-limit.ts";
 import { heapProblem } from "./backend/heap-need.ts";
@@ -10,6 +11,7 @@ import type { LmdbBackend } from "./backend.ts";
 import { openDataDirectory } from "./bootstrap/data-directory.ts";
 import { hasIdentity, memberIdFor } from "./bootstrap/identity.ts";
 import { askRunningCluster, joinRunningCluster } from "./bootstrap/join.ts";
+import { intactMembers, repairBackend } from "./bootstrap/repair.ts";
 import { membersFromSrv } from "./bootstrap/srv-discovery.ts";
 import { openSignedTokens } from "./calls/signed-tokens.ts";
 import type { Environment } from "./flags/flag-sources.ts";
@@ -19,7 +21,7 @@ import { probe } from "./ports/bound-address.ts";
 import type { ClientAddresses } from "./ports/client-addresses.ts";
 import { MemberProcess } from "./process.ts";
 import { openServiceManager } from "./service-manager.ts";
-import { BackendError, StartError } from "./start-error.ts";
+import { BackendError, DamagedBackend, StartError } from "./start-error.ts";
 import { openTls } from "./tls.ts";
 
 /** Time that other members have to say whether their cluster is running. */
@@ -30,6 +32,7 @@ const joinTimeoutMs = 10_000;
 /**
  * Starts a member in this process. The caller handles signals and awaits `ended`.
  *
+ * @param signal ends the wait for a repair of the backend
  * @throws StartError, BackendError or LogError if the member cannot start; everything it opened is closed then
  */
 export async function startMemberProcess(
@@ -37,6 +40,7 @@ export async function startMemberProcess(
   log: Log,
   clientAddresses: ClientAddresses,
   environment: Environment,
+  signal?: AbortSignal,
 ): Promise<MemberProcess> {
   const warning = heapLimitWarning(flags.config.quotaBytes);
   if (warning !== undefined) log.warn(warning);
@@ -45,28 +49,39 @@ export async function startMemberProcess(
   const tokens = await openSignedTokens(flags.tokens);
   const serviceManager = await openServiceManager(environment, log);
   const asking = { timeoutMs: askTimeoutMs, dialler };
-  const directory = await openDataDirectory(await withDiscovery(flags, log), log, {
-    askPeers: (members, own) => askRunningCluster(members, own, asking),
-    join: (cluster, own) => joinRunningCluster(cluster, own, { dialler, timeoutMs: joinTimeoutMs }),
-  });
-  try {
-    const tooSmall = heapProblem(directory.backend, directory.backend.size().usedBytes);
-    if (tooSmall !== undefined) throw new StartError("cannot start", tooSmall);
-    await defragmentAtStart(directory.backend, flags.bootDefragmentBytes, log);
-    return await MemberProcess.start({
-      flags,
-      log,
-      directory,
-      dialler,
-      tlsBySide,
-      tokens,
-      serviceManager,
-      clientAddresses,
+  let members: readonly MemberRecord[] = [];
+  const start = async (): Promise<MemberProcess> => {
+    const directory = await openDataDirectory(await withDiscovery(flags, log), log, {
+      askPeers: (members, own) => askRunningCluster(members, own, asking),
+      join: (cluster, own) => joinRunningCluster(cluster, own, { dialler, timeoutMs: joinTimeoutMs }),
     });
-  } catch (error) {
-    directory.backend.close();
-    directory.lock.release();
-    throw error;
+    try {
+      const tooSmall = heapProblem(directory.backend, directory.backend.size().usedBytes);
+      if (tooSmall !== undefined) throw new StartError("cannot start", tooSmall);
+      await defragmentAtStart(directory.backend, flags.bootDefragmentBytes, log);
+      return await MemberProcess.start({
+        flags,
+        log,
+        directory,
+        dialler,
+        tlsBySide,
+        tokens,
+        serviceManager,
+        clientAddresses,
+      });
+    } catch (error) {
+      if (error instanceof DamagedBackend) members = intactMembers(directory.backend);
+      directory.backend.close();
+      directory.lock.release();
+      throw error;
+    }
+  };
+  try {
+    return await start();
+  } catch (damage) {
+    if (!(damage instanceof DamagedBackend)) throw damage;
+    await repairBackend({ flags, log, dialler, tlsBySide, damage, members, signal });
+    return start();
   }
 }
 
@@ -108,7 +123,7 @@ async function defragmentAtStart(backend: LmdbBackend, thresholdBytes: number, l
     await defragment(backend);
   } catch (error) {
     // The backend is unchanged, and the member can work with it.
-    if (!(error instanceof BackendError)) throw error;
+    if (!(error instanceof BackendError) || error instanceof DamagedBackend) throw error;
     log.warn("cannot defragment at start", { error: error.message });
     return;
   }

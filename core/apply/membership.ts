@@ -28,6 +28,13 @@ type Storage = Pick<Backend, "scan" | "get" | "put" | "delete">;
 
 const noStorage: Storage = { scan() {}, get: () => undefined, put() {}, delete() {} };
 
+/** Reads only the member list of a backend. */
+export function storedMembers(backend: Storage): readonly MemberRecord[] {
+  const membership = new Membership(backend);
+  membership.reload();
+  return membership.records;
+}
+
 export class Membership {
   readonly #backend: Storage;
   /** In id order. */

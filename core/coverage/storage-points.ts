@@ -14,6 +14,8 @@ export const storagePoints = {
   "disk/entries-of-earlier-segment-replaced": "A write replaced entries of an earlier segment.",
   "disk/segments-removed": "A member removed segments that it no longer needs.",
   "disk/log-salvaged": "A member replaced a damaged log and began to recover.",
+  "disk/backend-repaired": "A member replaced a damaged backend by the snapshot of another member.",
+  "disk/repair-without-leader": "A member that knew no leader sent its backend to a damaged member.",
   "disk/salvage-kept-entries": "A member kept unapplied entries from before the damage in its log.",
   "disk/replaced-entries-replayed": "A member read a log in which later records replace earlier entries.",
   "disk/commit-index-beyond-log": "A stored commit index was durable before its entries.",

@@ -17,10 +17,11 @@ import { assert } from "../assert.ts";
 import type { MemberConfig } from "../config.ts";
 import type { SnapshotCounts } from "../counts.ts";
 import { reached } from "../coverage/reached.ts";
-import { hexOf, indexOf, type LogIndex, type MemberId, noIndex, type Term, type WriteId } from "../ids.ts";
+import { hexOf, indexOf, type LogIndex, type MemberId, noIndex, noTerm, type Term, type WriteId } from "../ids.ts";
 import { openAppliedView } from "../mvcc/unfinished.ts";
 import type { Backend, Checksum } from "../ports.ts";
-import type { Configuration, SnapshotChunk, SnapshotChunkReply } from "../raft/message.ts";
+import { membersOf } from "../raft/cluster-configuration.ts";
+import type { AppendRejected, Configuration, SnapshotChunk, SnapshotChunkReply } from "../raft/message.ts";
 import type { Raft } from "../raft/raft.ts";
 import { SnapshotInbox, SnapshotOutbox } from "../storage/snapshot.ts";
 import type { WatchHub } from "../watch/hub.ts";
@@ -72,6 +73,8 @@ export class Snapshots {
   readonly #hub: Pick<WatchHub, "isNotifying">;
   readonly #applier: Pick<Applier, "isBusy" | "beginLoad">;
   readonly #out: SnapshotOutbox;
+  /** Transfers to members with a damaged backend. They have term 0, and continue in any role. */
+  readonly #repairs: SnapshotOutbox;
   readonly #in: SnapshotInbox;
   #sync: BackendSync | undefined;
   /** Applied index at the last log compaction. After a start it is derived from the first index of the log. */
@@ -110,7 +113,7 @@ export class Snapshots {
     // too.
     const begins = options.raft.firstIndex - 1 + config.snapshotCatchUpEntries;
     this.#compactedAt = indexOf(Math.min(machine.appliedIndex, begins));
-    this.#out = new SnapshotOutbox({
+    const sending = {
       config,
       id,
       checksum,
@@ -120,7 +123,9 @@ export class Snapshots {
         term: machine.appliedTerm,
         configuration: machine.membership.configuration,
       }),
-    });
+    };
+    this.#out = new SnapshotOutbox(sending);
+    this.#repairs = new SnapshotOutbox(sending);
     this.#in = new SnapshotInbox({ backend, id, checksum });
   }
 
@@ -147,7 +152,26 @@ export class Snapshots {
     for (const chunk of this.#out.start(to, this.#raft.term)) this.#outbox.send(chunk);
   }
 
+  /**
+   * Answers a member whose backend is damaged: see storage/backend-repair.ts. A sole voter that is not `normal` may have a
+   * history of its own. Other members also answer while they check their disks, which may need the damaged member.
+   */
+  handleRepairRequest({ from, hintIndex }: AppendRejected): void {
+    const { appliedIndex, membership } = this.#machine;
+    const { voters } = membership.configuration;
+    if (appliedIndex <= hintIndex || this.#repairs.isSending(from)) return;
+    if (!membersOf(membership.configuration).includes(from)) return;
+    if (this.#raft.recoveryStatus !== "normal" && voters.every((id) => id === this.#raft.id)) return;
+    reached("disk/repair-without-leader", this.#raft.leaderId === undefined);
+    for (const chunk of this.#repairs.start(from, noTerm)) this.#outbox.send(chunk);
+  }
+
   handleReply(reply: SnapshotChunkReply): void {
+    if (reply.term === noTerm) {
+      for (const chunk of this.#repairs.handleReply(reply, noTerm)) this.#outbox.send(chunk);
+      this.#repairs.endIfDelivered(reply.from);
+      return;
+    }
     if (!this.#raft.acceptSnapshotMessage(reply)) return;
     for (const chunk of this.#out.handleReply(reply, this.#raft.term)) this.#outbox.send(chunk);
   }
@@ -171,6 +195,7 @@ export class Snapshots {
     const { messages, aborted } = this.#out.tick(this.#raft.term, delivering, this.#isResponding);
     for (const message of messages) this.#outbox.send(message);
     for (const to of aborted) this.#raft.snapshotAborted(to);
+    for (const message of this.#repairs.tick(noTerm, delivering).messages) this.#outbox.send(message);
     this.#in.dropObsolete(this.#raft);
     this.#keptTicks += 1;
     if (this.#keptTicks >= releaseTimeouts * this.#config.electionTicks && !this.isInstalling) this.#dropEntries();
@@ -179,6 +204,8 @@ export class Snapshots {
   // ---- receiving ---------------------------------------------------------------------------------------------
 
   receive(chunk: SnapshotChunk): void {
+    // A chunk without a term is late: the repair that asked for it has ended.
+    if (chunk.term === noTerm) return;
     if (!this.#raft.acceptSnapshotMessage(chunk)) return;
     reached("snapshot/chunk-during-log-compaction", this.#sync?.purpose === "compactLog");
     // Only one change of the backend at a time. The leader sends the chunk again.

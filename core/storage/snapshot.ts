@@ -193,6 +193,15 @@ export class SnapshotOutbox {
     if (transfer !== undefined && transfer.source.index <= matchIndex) this.#drop(to, "sent");
   }
 
+  isSending(to: MemberId): boolean {
+    return this.#transfers.some((each) => each.to === to);
+  }
+
+  /** Ends the transfer if its receiver has all chunks. For a receiver that does not report its install. */
+  endIfDelivered(to: MemberId): void {
+    if (this.#transfers.some((each) => each.to === to && each.window.length === 0)) this.#drop(to, "sent");
+  }
+
   /** Ends all transfers, because leadership is lost. */
   stop(): void {
     reached("snapshot/sender-deposed", this.#transfers.length > 0);

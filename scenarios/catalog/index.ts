@@ -13,6 +13,7 @@ import crashRecoverAll from "./crash/crash-recover-all.ts";
 import leaderKilled from "./crash/leader-killed.ts";
 import pausedLeader from "./crash/paused-leader.ts";
 import rollingRestart from "./crash/rolling-restart.ts";
+import bitRotInBackend from "./disk/bit-rot-in-backend.ts";
 import bitRotInLog from "./disk/bit-rot-in-log.ts";
 import diskFull from "./disk/disk-full.ts";
 import failingSyncs from "./disk/failing-syncs.ts";
@@ -55,6 +56,7 @@ import steady from "./steady.ts";
 export const scenarios: readonly Scenario[] = [
   absentWhileReplaced,
   autoCompaction,
+  bitRotInBackend,
   bitRotInLog,
   clockDriftLeases,
   cloggedLinks,

@@ -71,6 +71,7 @@ const ofEach = (random: Random, _world: World, name: string, { abilities }: Worl
 /** After these faults a member may need all others to recover or to join. */
 const needsAll: readonly PlannedFault["fault"]["fault"][] = [
   "damageLog",
+  "damageRecord",
   "wipeDisk",
   "restoreDisk",
   "rollBackDisk",

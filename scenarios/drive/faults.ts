@@ -327,6 +327,7 @@ const rows: { readonly [Name in FaultName]: Row<FaultOf<Name>> } = {
   rollBackDisk: restoreDisk,
   wipeDisk: onMember((name, _, { machines }) => machines.own.wipeDisk?.(name) ?? lacking()),
   damageLog: onMember((name, _, { machines }) => machines.own.damageLog?.(name) ?? lacking()),
+  damageRecord: onMember((name, _, { machines }) => machines.own.damageRecord?.(name) ?? lacking()),
   flipValue: onMember((name, _, { machines }) => machines.own.flipValue?.(name) ?? lacking()),
 
   clockJump: onMember((name, { byMs }, { machines }) =>

@@ -156,5 +156,6 @@ export interface OwnFaults {
   restoreDisk?(fault: FaultOf<"restoreDisk" | "rollBackDisk">): Work<FaultResult>;
   wipeDisk?(name: string): Work<FaultResult>;
   damageLog?(name: string): Work<FaultResult>;
+  damageRecord?(name: string): Work<FaultResult>;
   flipValue?(name: string): Work<FaultResult>;
 }

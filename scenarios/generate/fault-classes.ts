@@ -68,6 +68,7 @@ const ofFaults: { readonly [Name in FaultName]?: Partial<ClassRow> | string } = 
   clockDrift: { kind: "clockJump", faults: swarm.clockDrifts },
   transferLeader: { faults: swarm.transfers },
   shutDown: "its time limit holds only without other faults; the search strategy graceful-stops plans it",
+  damageRecord: "one member must stay intact; the scenarios bit-rot-in-backend and mixed-everything plan it",
   flipValue: "a compaction or a snapshot may hide it; the scenario silent-corruption plans it",
   addMember: ofMembership,
   removeMember: ofMembership,

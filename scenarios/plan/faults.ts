@@ -327,9 +327,18 @@ const rows = {
     traits: { kind: "damageDisk", stores: false, effect: "made", blame: "none", isDelay: false, starts: false },
     harm: { node: "none", disk: "damaged", clock: false, mayStallLeader: true },
   }),
-  /** The member keeps running. */
+  /** The member keeps running until it reads that record. */
+  damageRecord: row({
+    meaning: "One bit of a record in a member's backend flips, so that its checksum is wrong.",
+    fields: { target },
+    phrase: ({ members }) => `a bit of a stored record of ${members} flips`,
+    needs: "valueFlip",
+    traits: { kind: "damageDisk", stores: false, effect: "made", blame: "none", isDelay: false, starts: false },
+    harm: { node: "none", disk: "damaged", clock: false, mayStallLeader: true },
+  }),
+  /** As after a flip in memory, before the checksum was computed. The member keeps running. */
   flipValue: row({
-    meaning: "One bit of a stored value flips while the member runs.",
+    meaning: "One bit of a stored value flips while the member runs, and its checksum matches the new value.",
     fields: { target },
     phrase: ({ members }) => `a bit of a stored value of ${members} flips`,
     needs: "valueFlip",

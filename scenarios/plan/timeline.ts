@@ -47,6 +47,7 @@ function methodsAt(atMs: number) {
     failSync: (target: FaultTarget, how: { readonly persistent: boolean }) =>
       planned({ fault: "failSync", target, ...how }),
     damageLog: (target: FaultTarget) => planned({ fault: "damageLog", target }),
+    damageRecord: (target: FaultTarget) => planned({ fault: "damageRecord", target }),
     flipValue: (target: FaultTarget) => planned({ fault: "flipValue", target }),
     mendDisk: (target: FaultTarget) => planned({ fault: "mendDisk", target }),
     clogLinks: (target: FaultTarget) => planned({ fault: "clogLinks", target }),

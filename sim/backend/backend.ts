@@ -10,9 +10,11 @@ import {
   type Bucket,
   backendKeyBytesMax,
   buckets,
+  emptyBytes,
   type Random,
   type Visit,
 } from "../../core/index.ts";
+import { DamagedRecords } from "./damaged-records.ts";
 import { Lender } from "./lender.ts";
 import { type BucketSummary, SortedBucket } from "./sorted-bucket.ts";
 
@@ -56,13 +58,14 @@ export class SimBackend implements Backend {
   readonly #views = new Set<SimView>();
   #usedBytes = 0;
   #allocatedPages = 4;
+  #damaged = new DamagedRecords();
   readonly #lender = new Lender();
   /** Entries of bucket `key` that were read, stored and removed. Views and installations do not count. */
   readonly historyCounts = { read: 0, stored: 0, removed: 0 };
 
   get(bucket: Bucket, key: Uint8Array): Uint8Array | undefined {
     if (bucket === "key") this.historyCounts.read += 1;
-    return this.#contents[bucket].get(key);
+    return this.#damaged.read(bucket, key, this.#contents[bucket].get(key));
   }
 
   getLent(bucket: Bucket, key: Uint8Array): Uint8Array | undefined {
@@ -70,9 +73,10 @@ export class SimBackend implements Backend {
   }
 
   scan(bucket: Bucket, range: ScanRange, visit: Visit): void {
+    const checking = this.#damaged.checking(bucket, visit);
     this.#contents[bucket].scan(range.from, range.to, (key, value) => {
       if (bucket === "key") this.historyCounts.read += 1;
-      return visit(key, value);
+      return checking(key, value);
     });
   }
 
@@ -93,7 +97,7 @@ export class SimBackend implements Backend {
   }
 
   openView(): BackendView {
-    const view: SimView = new SimView(snapshotOf(this.#contents), () => this.#views.delete(view));
+    const view: SimView = new SimView(snapshotOf(this.#contents), this.#damaged, () => this.#views.delete(view));
     this.#views.add(view);
     return view;
   }
@@ -145,8 +149,35 @@ export class SimBackend implements Backend {
     return this.#durableCommits + this.#commits.length;
   }
 
+  /** Runs code of the member, whose reads meet the damaged records. */
+  readByMember<Result>(body: () => Result): Result {
+    this.#damaged.isVisible = true;
+    try {
+      return body();
+    } finally {
+      this.#damaged.isVisible = false;
+    }
+  }
+
   /**
-   * Flips the lowest bit in the last byte of one value in bucket `key`, silently. Only the older half is considered,
+   * Flips a bit in the stored form of a record, in bucket `key` with a probability of at least one half.
+   *
+   * @returns which record; undefined when there is none
+   */
+  damageRecord(random: Random): string | undefined {
+    const filled = buckets.filter((name) => this.#contents[name].usedBytes > 0);
+    const name = filled.includes("key") && random.below(2) === 0 ? "key" : filled[random.below(filled.length || 1)];
+    if (name === undefined) return undefined;
+    const records: (readonly [Uint8Array, Uint8Array])[] = [];
+    this.#contents[name].scan(emptyBytes, undefined, (key, value) => records.push([key, value]) > 0);
+    const number = random.below(records.length);
+    const [key, value] = records[number] as (typeof records)[number];
+    this.#contents[name].set(key, this.#damaged.flip(name, key, value, random));
+    return `record ${number + 1} of ${records.length} in bucket ${name}`;
+  }
+
+  /**
+   * Flips the lowest bit in the last byte of one value in bucket `key`. Its checksum matches the new value. Only the older half is considered,
    * because a crash may undo new values and the member would then write them again.
    *
    * @returns which value was changed; undefined when there is none
@@ -213,6 +244,7 @@ export class SimBackend implements Backend {
   copy(unsynced = this.#commits.length): SimBackend {
     const copy = new SimBackend();
     copy.#replace(snapshotOf(this.#contents));
+    copy.#damaged = new DamagedRecords(this.#damaged);
     copy.#undo = [...this.#undo];
     copy.#commits = [...this.#commits];
     copy.#allocatedPages = this.#allocatedPages;
@@ -255,20 +287,22 @@ class SimView implements BackendView {
   readonly #lender = new Lender();
   #contents: Contents | undefined;
   readonly #closed: () => void;
+  readonly #damaged: DamagedRecords;
 
-  constructor(contents: Contents, closed: () => void) {
+  constructor(contents: Contents, damaged: DamagedRecords, closed: () => void) {
+    this.#damaged = damaged;
     this.#contents = contents;
     this.#closed = closed;
   }
 
   get(bucket: Bucket, key: Uint8Array): Uint8Array | undefined {
     assert(this.#contents !== undefined, "a closed view is not read");
-    return this.#contents[bucket].get(key);
+    return this.#damaged.read(bucket, key, this.#contents[bucket].get(key));
   }
 
   scan(bucket: Bucket, range: ScanRange, visit: Visit): void {
     assert(this.#contents !== undefined, "a closed view is not read");
-    this.#contents[bucket].scan(range.from, range.to, visit);
+    this.#contents[bucket].scan(range.from, range.to, this.#damaged.checking(bucket, visit));
   }
 
   scanLent(bucket: Bucket, range: ScanRange, visit: Visit): void {

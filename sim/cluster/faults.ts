@@ -166,7 +166,7 @@ export class Faults {
     switch (fault.fault) {
       case "kill":
         return this.#each(fault.target, (host) => {
-          if (!host.isUp) return "it is already stopped";
+          if (!host.hasProcess) return "it is already stopped";
           const randomValue = combine32(this.#world.plan.seed, this.#salt);
           if ((randomValue & 1) === 0) host.kill(fault, "killed");
           else host.killWithinStep({ afterOutputs: (randomValue >>> 1) % outputsMax, powerLoss: fault.powerLoss });
@@ -261,6 +261,8 @@ export class Faults {
         return this.#on(fault.target, (host) => host.disk.failSyncs(fault));
       case "damageLog":
         return this.#flipBit(fault.target, (host) => host.damageLog(), "its log is empty");
+      case "damageRecord":
+        return this.#flipBit(fault.target, (host) => host.damageRecord(this.#salt), "it stores nothing yet");
       case "flipValue":
         return this.#flipBit(fault.target, (host) => this.#flipValue(host), "it stores nothing yet");
       case "mendDisk":
@@ -334,7 +336,7 @@ export class Faults {
   }
 
   #startAll(hosts: readonly MemberHost[]): FaultResult {
-    const down = hosts.filter((host) => !host.isUp);
+    const down = hosts.filter((host) => !host.hasProcess);
     for (const host of down) host.start();
     return made(down);
   }
@@ -387,7 +389,7 @@ export class Faults {
 }
 
 function start(host: MemberHost): string | undefined {
-  if (host.isUp) return "it is already running";
+  if (host.hasProcess) return "it is already running";
   host.start();
   return undefined;
 }

@@ -349,14 +349,14 @@ export class World implements HostWorld<MemberHost> {
         return;
     }
     const host = this.hosts[event.slot];
-    if (host === undefined || !host.isUp || host.processNumber !== event.processNumber) return;
+    if (host === undefined || !host.hasProcess || host.processNumber !== event.processNumber) return;
     host.handle(event);
   }
 
   #deliver(event: ScheduledEvent): void {
     const host = this.hosts[event.slot];
     // A connection belongs to one process: messages sent to an earlier process, or while none was running, are lost.
-    const isConnected = host?.isUp === true && host.processNumber === event.processNumber;
+    const isConnected = host?.hasProcess === true && host.processNumber === event.processNumber;
     let message = event.payload as PeerMessage;
     if (!isConnected || this.network.isCut(event.number, event.slot)) {
       this.#options.onMessage?.("lose", event.number, event.slot, message);

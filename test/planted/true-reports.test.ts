@@ -17,6 +17,7 @@ test.for([
   ["applied-index-left-behind", "crash-recover-all", "without"],
   ["applied-before-committed", "leader-cut-off", "with"],
   ["checksums-are-not-verified", "bit-rot-in-log", "without"],
+  ["damaged-record-is-served", "bit-rot-in-backend", "without"],
   ["recovering-member-votes", "stale-during-election", "without"],
   ["range-end-is-included", "mixed-everything", "without"],
   ["followers-skip-permissions", "users-and-roles", "without"],

@@ -111,6 +111,7 @@ test("combined runs make every fault of the table, except those that are listed 
   const missing = faultNames.filter((name) => !made.has(name) && faultTable[name].isRepair !== true);
   // generate/fault-classes.ts has the reasons.
   expect(missing).toEqual([
+    "damageRecord",
     "flipValue",
     "changeRelease",
     "enableDowngrade",

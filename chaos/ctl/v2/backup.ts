@@ -59,6 +59,10 @@ async function copyMember({ dataDir, backupDir, walDir, backupWalDir }: BackupFl
   requireOutside([backupDir, backupWalDir], [location.memberDirectory, log]);
   await stageMember({ operation: "backup", dataDirectory: backupDir, walHome: backupWalDir }, async (staged) => {
     const { memberDirectory, walDirectory } = staged;
+    // LMDB copies pages without looking at their records. A read checks each one.
+    withSource(location.memberDirectory, (source) => {
+      for (const bucket of source.buckets) source.scan(bucket, () => true);
+    });
     await copyBackend({ from: location.backend, to: join(memberDirectory, "snap", "db-1") });
     syncDirectory(join(memberDirectory, "snap"));
     replaceFile(identityPathOf(memberDirectory), readFileSync(identityPathOf(location.memberDirectory), "utf8"));

@@ -5,7 +5,7 @@ import { existsSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { type FaultResult, skipped } from "../../../scenarios/drive/fault-effect.ts";
 import { logDirectory, type MemberDisks } from "../../../scenarios/server/etcd/lost-disks.ts";
-import { backendsOf, flipStoredValue } from "../disk/backend-file.ts";
+import { backendsOf, type flipStoredValue } from "../disk/backend-file.ts";
 import { dataFileOf } from "../disk/member-files.ts";
 import { workOf } from "../load/promises.ts";
 import type { FaultContext } from "./fault-context.ts";
@@ -35,11 +35,15 @@ function segmentsIn(dataDir: string): readonly string[] {
   return existsSync(directory) ? readdirSync(directory).map((name) => join(logDirectory, name)) : [];
 }
 
-/** Flips a bit of a value in the backend, while the member runs. */
-export const flipValue = (name: string, { processes }: FaultContext): Promise<FaultResult> =>
+/** Flips a bit in the backend, while the member runs. */
+export const flipBit = (
+  name: string,
+  { processes }: FaultContext,
+  flip: typeof flipStoredValue,
+): Promise<FaultResult> =>
   processes.changeFiles(name, { kills: false }, (dataDir) => {
     const backend = backendsOf(join(dataDir, "member", "snap")).at(-1);
-    const place = backend === undefined ? undefined : flipStoredValue(backend, processes.nextRandom());
+    const place = backend === undefined ? undefined : flip(backend, processes.nextRandom());
     if (place === undefined) return skipped("it stores nothing yet", [name]);
     return { members: [name], detail: `a bit of ${place} flipped` };
   });

@@ -11,10 +11,11 @@ import type { Interrupt } from "../../../scenarios/plan/faults.ts";
 import { isDiskMoment, isLogMoment } from "../../../scenarios/plan/moments.ts";
 import { LostDisks } from "../../../scenarios/server/etcd/lost-disks.ts";
 import type { EtcdOperator } from "../../../scenarios/server/etcd/operator.ts";
+import { damageStoredRecord, flipStoredValue } from "../disk/backend-file.ts";
 import { workOf } from "../load/promises.ts";
 import { type Capabilities, whyNotPossible } from "../machine/abilities.ts";
 import type { Cluster } from "../members/cluster.ts";
-import { disksOf, flipValue } from "./disk-faults.ts";
+import { disksOf, flipBit } from "./disk-faults.ts";
 import { setFailpoint } from "./failpoints.ts";
 import type { FaultContext } from "./fault-context.ts";
 import { followLog } from "./log-moments.ts";
@@ -100,7 +101,8 @@ export function localMachines(
     operations: cluster.operations,
     own: {
       ...lostDisks.faults,
-      flipValue: (name) => workOf(() => flipValue(name, context)),
+      damageRecord: (name) => workOf(() => flipBit(name, context, damageStoredRecord)),
+      flipValue: (name) => workOf(() => flipBit(name, context, flipStoredValue)),
       failpoint: (name, fault) => workOf(() => setFailpoint(name, fault, context)),
       silenceConnections: (name, { connection }) => workOf(() => silence(name, connection)),
     },

@@ -1,18 +1,19 @@
 /*
  * Checks an LMDB file before LMDB opens it. LMDB trusts its files: a missing page or a wrong page number crashes the
  * process without a message. This check walks the trees of the newest commit. Each page must exist, contain its own
- * number, belong to one tree only, and hold entries in order. Changes inside values are not detected, because LMDB
- * stores no checksums.
+ * number, belong to one tree only, and hold entries in order. records.ts detects changes inside of a record.
  *
  * An intact file may end before the last page that its meta page names: LMDB does not write pages that one transaction
  * allocates and frees again, as in a large deletion.
  */
-import { closeSync, fstatSync, openSync, readSync, statSync } from "node:fs";
+import { closeSync, fstatSync, openSync, readSync } from "node:fs";
 import { join } from "node:path";
+import { buckets } from "../../../core/index.ts";
 import {
   entryFlags,
   entryHeaderBytes,
   flags,
+  formatKey,
   formatVersion,
   headerBytes,
   metaMagic,
@@ -33,10 +34,6 @@ class BackendDamage extends Error {
 /** Returns the problem, with file and offset; undefined if LMDB can open the backend in that directory. */
 export function problemOfBackend(directory: string): string | undefined {
   const path = join(directory, "data.mdb");
-  for (const name of [path, join(directory, "lock.mdb")]) {
-    const stat = statSync(name, { throwIfNoEntry: false });
-    if (stat !== undefined && !stat.isFile()) return `${name} is not a file`;
-  }
   const handle = openSync(path, "r");
   try {
     // An interrupted first start leaves an empty file.
@@ -173,6 +170,8 @@ class Walk {
       if (!whole || keyEnd > bytes.length) {
         throw new BackendDamage(offset + headerBytes + 2 * position, "an entry that lies outside of its page");
       }
+      if (place.kind === numberKeys && depth === 1 && keyBytes !== 8)
+        throw new BackendDamage(offset + at + 6, `a number of ${keyBytes} bytes in the tree of free pages`);
       // The first key of a branch page is unused: the first child holds everything below the second key.
       if (place.kind !== numberKeys && (depth === 1 || position > 0)) {
         if (before !== undefined && !keysAscend(bytes, before, at))
@@ -212,10 +211,14 @@ class Walk {
       return;
     }
     if (from + valueBytes > bytes.length) throw new BackendDamage(page + at, "a value that lies outside of its page");
-    if (kind === 0 && !inMain) return;
+    if (kind === 0 && (!inMain || formatKey.equals(bytes.subarray(at + entryHeaderBytes, from)))) return;
     if (kind !== entryFlags.tree || !inMain || valueBytes !== treeBytes) {
       throw new BackendDamage(page + at + 4, `an entry of kind ${kind}`);
     }
+    // LMDB would create an empty tree in the place of one whose name is damaged.
+    const name = bytes.toString("latin1", at + entryHeaderBytes, from);
+    if (!buckets.some((bucket) => name === `${bucket}\0`))
+      throw new BackendDamage(page + at, "a tree with an unknown name");
     const tree = treeAt(bytes, from);
     this.#tree(tree, { inMain: false, kind: 0, offset: page + from });
   }

@@ -12,6 +12,7 @@ import { syncDirectory } from "../disk/sync.ts";
 import { BackendError } from "../start-error.ts";
 import { discard, type Environment, lmdbRange, openUnchecked, pooledDatabase } from "./lmdb-environment.ts";
 import { LmdbWriter } from "./lmdb-writer.ts";
+import { formatEntry, sealedLent } from "./records.ts";
 import { removeContent, reportFailedRemoval } from "./removal.ts";
 
 type Bytes = Uint8Array;
@@ -67,7 +68,7 @@ export class Install implements BackendInstall {
   put(bucket: Bucket, key: Bytes, value: Bytes): void {
     assert(this.#open, "an ended install takes no more entries");
     try {
-      if (this.#environment === undefined && this.#writer.append(bucket, key, value)) return;
+      if (this.#environment === undefined && this.#writer.append(bucket, key, sealedLent(bucket, key, value))) return;
     } catch (error) {
       throw this.#failure(error);
     }
@@ -91,8 +92,9 @@ export class Install implements BackendInstall {
   }
 
   scan(bucket: Bucket, range: { readonly from: Bytes; readonly to: Bytes | undefined }, visit: Visit): void {
-    for (const { key, value } of pooledDatabase(this.#flush(), bucket).getRange(lmdbRange(range))) {
-      if (!visit(key, value)) return;
+    const environment = this.#flush();
+    for (const { key, value } of pooledDatabase(environment, bucket).getRange(lmdbRange(range))) {
+      if (!visit(key, environment.records.open(bucket, key, value))) return;
     }
   }
 
@@ -132,7 +134,7 @@ export class Install implements BackendInstall {
       root.transactionSync(() => {
         for (const { bucket, key, value } of writes) {
           if (value === undefined) databases[bucket].removeSync(key);
-          else databases[bucket].putSync(key, value);
+          else databases[bucket].putSync(key, sealedLent(bucket, key, value));
         }
       });
       return this.#environment;
@@ -142,7 +144,7 @@ export class Install implements BackendInstall {
   }
 
   #endDirectWrites(): Environment {
-    this.#writer.finish();
+    this.#writer.finish(formatEntry);
     this.#file.finish();
     syncDirectory(this.#directory);
     return openUnchecked(this.#directory);

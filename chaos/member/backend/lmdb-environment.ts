@@ -9,9 +9,10 @@ import { type Database, open as openEnvironment, type RootDatabase } from "lmdb"
 import { type Bucket, buckets } from "../../../core/index.ts";
 import { messageOf } from "../../../core/text.ts";
 import { syncDirectory } from "../disk/sync.ts";
-import { BackendError, replacementRemedy } from "../start-error.ts";
+import { BackendError, DamagedBackend, replacementRemedy } from "../start-error.ts";
 import { openPooled, type PooledDatabase } from "./buffer-pool.ts";
 import { problemOfBackend } from "./check.ts";
+import { formatEntry, RecordReader } from "./records.ts";
 import { removeContent, reportFailedRemoval } from "./removal.ts";
 
 type Bytes = Uint8Array;
@@ -22,6 +23,8 @@ export interface Environment {
   readonly directory: string;
   readonly root: RootDatabase<Bytes, Bytes>;
   readonly databases: { readonly [Name in Bucket]: Database<Bytes, Bytes> };
+  /** Each stored value must pass through it. */
+  readonly records: RecordReader;
   /** Second handles for long scans with borrowed buffers; opened on first use. */
   readonly pooled: Map<Bucket, PooledDatabase>;
   /** Open views. A replaced environment is closed with its last view. */
@@ -32,16 +35,20 @@ export interface Environment {
   removal?: Promise<void>;
 }
 
-/** @throws BackendError if the file is missing or damaged, or LMDB cannot open it */
+/** @throws DamagedBackend, or BackendError if the file is missing or LMDB cannot open it */
 export function openAt(directory: string, { readOnly = false } = {}): Environment {
   const path = join(directory, "data.mdb");
   const before = statSync(path, { throwIfNoEntry: false });
   if (before === undefined)
     throw new BackendError(`database file (${path}) of the backend is missing; ${replacementRemedy}`);
+  for (const name of [path, join(directory, "lock.mdb")]) {
+    if (statSync(name, { throwIfNoEntry: false })?.isFile() === false)
+      throw new BackendError(`${name} is not a file; ${replacementRemedy}`);
+  }
   const problem = problemOfBackend(directory);
   // A running member reuses pages during the check of a reader. That member has checked the file itself.
   if (problem !== undefined && !(readOnly && statSync(path).mtimeMs !== before.mtimeMs))
-    throw new BackendError(`${problem}; ${replacementRemedy}`);
+    throw new DamagedBackend(problem);
   return openUnchecked(directory, { readOnly });
 }
 
@@ -50,9 +57,15 @@ export function createAt(directory: string): Environment {
   const part = `${directory}.part`;
   rmSync(part, { recursive: true, force: true });
   mkdirSync(part, { mode: 0o700 });
-  const environment = openUnchecked(part);
+  const environment = openUnchecked(part, { isNew: true });
   syncDirectory(part);
   renameSync(part, directory);
+  return movedTo(environment, directory);
+}
+
+/** Returns the environment after its directory was renamed. */
+export function movedTo(environment: Environment, directory: string): Environment {
+  environment.records.movedTo(directory);
   return { ...environment, directory };
 }
 
@@ -61,8 +74,9 @@ export function createAt(directory: string): Environment {
  *
  * @throws BackendError if LMDB cannot open it
  */
-export function openUnchecked(directory: string, { readOnly = false } = {}): Environment {
+export function openUnchecked(directory: string, { readOnly = false, isNew = false } = {}): Environment {
   const encodings = { encoding: "binary", keyEncoding: "binary" } as const;
+  let opened: RootDatabase<Bytes, Bytes> | undefined;
   try {
     allocateLockFile(join(directory, "lock.mdb"));
     const root = openEnvironment<Bytes, Bytes>({
@@ -73,6 +87,9 @@ export function openUnchecked(directory: string, { readOnly = false } = {}): Env
       overlappingSync: false,
       ...encodings,
     });
+    opened = root;
+    if (isNew) root.putSync(formatEntry.key, formatEntry.value);
+    const records = new RecordReader(root, directory);
     const database = (name: Bucket): Database<Bytes, Bytes> => root.openDB<Bytes, Bytes>({ name, ...encodings });
     const databases = {
       alarm: database("alarm"),
@@ -86,8 +103,10 @@ export function openUnchecked(directory: string, { readOnly = false } = {}): Env
       authUsers: database("authUsers"),
       authRoles: database("authRoles"),
     };
-    return { directory, root, databases, pooled: new Map(), views: 0, replaced: false, closed: false };
+    return { directory, root, databases, records, pooled: new Map(), views: 0, replaced: false, closed: false };
   } catch (error) {
+    if (opened !== undefined) closeEnvironment({ root: opened });
+    if (error instanceof BackendError) throw error;
     const cause = messageOf(error);
     const remedy = /no space left|quota exceeded/i.test(cause) ? "; free some disk space, then try again" : "";
     throw new BackendError(`cannot open the backend in ${directory}: ${cause}${remedy}`);
@@ -121,7 +140,7 @@ export function pooledDatabase({ root, pooled }: Environment, bucket: Bucket): P
 }
 
 /** Closes an environment. Everything that matters was committed before, so a failure has no consequence. */
-export function closeEnvironment({ root }: Environment): void {
+export function closeEnvironment({ root }: Pick<Environment, "root">): void {
   root.close().catch(() => {});
 }
 

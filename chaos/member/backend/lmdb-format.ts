@@ -22,6 +22,8 @@ export const flags = { branch: 0x01, leaf: 0x02, overflow: 0x04, meta: 0x08 } as
 export const entryFlags = { large: 0x01, tree: 0x02 } as const;
 /** Tree flag: keys are numbers, as in the tree of free pages. */
 export const numberKeys = 0x08;
+/** The only entry of the main tree that is no tree; see records.ts. */
+export const formatKey = Buffer.from("format");
 export const entryHeaderBytes = 8;
 export const treeBytes = 48;
 export const noRoot = 0xffff_ffff_ffff_ffffn;

@@ -50,9 +50,16 @@ export class LmdbWriter<Name extends string> {
     return true;
   }
 
-  finish(): void {
+  /** @param plain an entry of the main tree, beside the named trees */
+  finish(plain: { readonly key: Buffer; readonly value: Uint8Array }): void {
     const main = new Tree(this.#pages);
-    for (const [name, tree] of this.#trees) main.append(Buffer.from(`${name}\0`), tree.finish(), entryFlags.tree);
+    const trees = [...this.#trees].map(([name, tree]) => ({
+      key: Buffer.from(`${name}\0`),
+      value: tree.finish(),
+      kind: entryFlags.tree,
+    }));
+    const entries = [...trees, { ...plain, kind: 0 }].sort((a, b) => a.key.compare(b.key));
+    for (const { key, value, kind } of entries) main.append(key, value, kind);
     this.#pages.finish(main.finish());
   }
 }

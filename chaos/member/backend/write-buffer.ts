@@ -1,7 +1,7 @@
 /*
  * Holds uncommitted writes of each bucket, and merges them with stored entries in scans. Commits bound its size.
  */
-import { type Bucket, buckets, bytesOfText, textOfBytes, type Visit } from "../../../core/index.ts";
+import { type Bucket, buckets, bytesOfText, compareBytes, textOfBytes, type Visit } from "../../../core/index.ts";
 
 type Bytes = Uint8Array;
 type Range = { readonly from: Bytes; readonly to: Bytes | undefined };
@@ -72,9 +72,14 @@ export function copyPending(source: PendingBuckets): PendingBuckets {
 /**
  * Visits stored and buffered entries in ascending order. A buffered write hides the stored entry with the same key. The
  * visitor may write; the scan may or may not visit such writes.
+ *
+ * @param stored the entries from the start of the range on. The scan ends at the first intact one beyond the range,
+ *   because a damaged key can seem to be there
+ * @param open returns the value of a stored entry, or throws
  */
 export function scanMerged(
   stored: Iterable<{ key: Bytes; value: Bytes }>,
+  open: (key: Bytes, stored: Bytes) => Bytes,
   pending: Pending,
   range: Range,
   visit: Visit,
@@ -87,8 +92,11 @@ export function scanMerged(
     return write?.value === undefined || visit(bytesOfText(text), write.value);
   };
   for (const entry of stored) {
+    const key = plain(entry.key);
+    const value = open(key, plain(entry.value));
+    if (range.to !== undefined && compareBytes(key, range.to) >= 0) break;
     if (position < keys.length) {
-      const text = textOfBytes(entry.key);
+      const text = textOfBytes(key);
       let next = keys[position];
       while (next !== undefined && next < text) {
         if (!visitPending(next)) return;
@@ -99,7 +107,7 @@ export function scanMerged(
         continue;
       }
     }
-    if (!visit(plain(entry.key), plain(entry.value))) return;
+    if (!visit(key, value)) return;
   }
   for (let next = keys[position]; next !== undefined; next = keys[position]) {
     if (!visitPending(next)) return;

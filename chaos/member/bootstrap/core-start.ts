@@ -21,7 +21,7 @@ import type { MemberFlags } from "../flags/flags.ts";
 import type { Log } from "../log/log.ts";
 import { nativeChecksum } from "../native-checksum.ts";
 import { realRandom } from "../random.ts";
-import { BackendError, replacementRemedy, StartError } from "../start-error.ts";
+import { BackendError, DamagedBackend, replacementRemedy, StartError } from "../start-error.ts";
 import { etcdVersion } from "../version.ts";
 import type { OpenedDirectory } from "./data-directory.ts";
 import { warnAboutPeerUrlMismatch } from "./peer-url-mismatch.ts";
@@ -105,7 +105,7 @@ export function startCore(start: {
 }
 
 /**
- * Starts the member and turns a failure into an error that names the backend: the log has checksums, the backend has none.
+ * Starts the member and turns a failure into an error that names the backend.
  *
  * @throws BackendError
  */
@@ -113,6 +113,7 @@ function startFrom(backend: LmdbBackend, start: Omit<MemberStart, "backend">): M
   try {
     return startMember({ ...start, backend });
   } catch (error) {
+    if (error instanceof DamagedBackend) throw error;
     const text = messageOf(error);
     // A lack of memory, for example, says nothing about the files.
     if (error instanceof RangeError && /allocation|maximum size/i.test(text))

@@ -10,6 +10,7 @@
  *         wal/               segments of the log
  *         wal-damaged/       damaged segments, kept for inspection; never read
  *         snap/db-N/         the backend
+ *         snap/db-N.damaged/ a damaged backend, kept for inspection; never read
  *
  *     <wal-dir>/             0700; if given, contains reserve, lock, original.json, wal/ and wal-damaged/ instead
  *
@@ -91,7 +92,7 @@ export async function openDataDirectory(
   prepare(flags.dataDirectory, memberDirectory, log);
   const { walHome } = flags;
   if (walHome !== undefined) prepareWalHome(walHome);
-  const lock = await lockAll(walHome === undefined ? [memberDirectory] : [memberDirectory, walHome], log);
+  const lock = await lockAll(flags, log);
   try {
     const points = new FaultPoints(process.env[faultPointsVariable]);
     const reserve = new DiskReserve({ directory: walHome ?? memberDirectory, beside: memberDirectory, points });
@@ -261,7 +262,8 @@ export const walDirectoryOf = (memberDirectory: string, walHome: string | undefi
 const holdsFiles = (directory: string): boolean => existsSync(directory) && readdirSync(directory).length > 0;
 
 /** Locks the directories in a fixed order, so that two processes cannot deadlock. */
-async function lockAll(directories: readonly string[], log: Log): Promise<DirectoryLock> {
+export async function lockAll({ dataDirectory, walHome }: MemberFlags, log: Log): Promise<DirectoryLock> {
+  const directories = [join(dataDirectory, "member"), ...(walHome === undefined ? [] : [walHome])];
   const locks: DirectoryLock[] = [];
   for (const directory of directories) locks.push(await waitForLock(directory, log));
   return {

@@ -99,10 +99,10 @@ export interface StoredIdentity {
 }
 
 /**
- * Format 2 is format 1 with `divergence`. Only a diverged member writes it, so that earlier releases refuse that directory
- * too.
+ * Format 2 is format 1 with `divergence`. Format 3 is either of them beside a backend with checksums, which releases up to
+ * 0.6.0 cannot read.
  */
-const formatMax = 2;
+const formatMax = 3;
 
 export const identityPathOf = (memberDirectory: string): string => join(memberDirectory, "identity.json");
 
@@ -126,7 +126,8 @@ export function readIdentity(memberDirectory: string): StoredIdentity | { readon
     return {
       problem: `${path} has format ${format}, and this release reads formats up to ${formatMax}; start the release that wrote it`,
     };
-  if (!isStoredForm(found)) return problem(`is not a member's identity of format ${format === 2 ? 2 : 1}`);
+  if (!isStoredForm(found))
+    return problem(`is not a member's identity of format ${format === 2 || format === 3 ? format : 1}`);
   return {
     memberId: memberIdOf(BigInt(`0x${found.memberId}`)),
     clusterId: clusterIdOf(BigInt(`0x${found.clusterId}`)),
@@ -153,7 +154,7 @@ const recordOf = (member: StoredMember): MemberRecord => ({
 export function writeIdentity(memberDirectory: string, identity: StoredIdentity): void {
   const path = identityPathOf(memberDirectory);
   const form: StoredForm = {
-    format: identity.history?.divergence === undefined ? 1 : 2,
+    format: formatMax,
     memberId: hexOf(identity.memberId),
     clusterId: hexOf(identity.clusterId),
     name: identity.name,
@@ -212,7 +213,7 @@ const storedMember = ({ memberId, peerUrls }: MemberRecord): StoredMember => ({
 });
 
 interface StoredForm {
-  readonly format: 1 | 2;
+  readonly format: 1 | 2 | 3;
   readonly memberId: string;
   readonly clusterId: string;
   readonly name: string;
@@ -232,7 +233,8 @@ function isStoredForm(value: unknown): value is StoredForm {
   const areMembers = (members: readonly StoredMember[] | undefined): boolean =>
     Array.isArray(members) && members.every((member) => isId(member?.memberId) && Array.isArray(member?.peerUrls));
   return (
-    (form.format === 1 ? form.divergence === undefined : form.format === 2 && typeof form.divergence === "string") &&
+    (form.format === 3 || form.format === (form.divergence === undefined ? 1 : 2)) &&
+    (form.divergence === undefined || typeof form.divergence === "string") &&
     isId(form.memberId) &&
     isId(form.clusterId) &&
     typeof form.name === "string" &&

@@ -1,5 +1,5 @@
 /*
- * Flips a bit in the stored data of one member, in some seeds of the leader, in some of none. No member is notified.
+ * Flips a bit in the stored data of one member, in some seeds of the leader, in some of none. Its checksum matches.
  * Members compare their hashes periodically, and the CORRUPT alarm must name that member and no other, whatever else is
  * broken.
  *

@@ -1,6 +1,6 @@
 /*
  * Adds a state loss of one member to a run with any other faults: its disk is wiped, restored from an old copy, or its
- * log is damaged.
+ * log or its backend is damaged.
  *
  * The faults are chosen so that recovery is always possible:
  *
@@ -25,7 +25,7 @@ const leastMs = 10_000;
 export function withOneStateLoss(faults: readonly PlannedFault[], context: GenerationContext): readonly PlannedFault[] {
   const random = context.random.fork("forgetting");
   const victim = oneOf(random, context.members as [string]);
-  if (withProbability(random, 40)) return [...faults.filter(keepsVoters), ...damagedLogs(random, victim, context)];
+  if (withProbability(random, 40)) return [...faults.filter(keepsVoters), ...damagedFiles(random, victim, context)];
   return context.safetyMs < leastMs
     ? faults
     : withUndetectedLoss(faults, { random, victim, safetyMs: context.safetyMs });
@@ -37,10 +37,11 @@ function keepsVoters({ fault }: PlannedFault): boolean {
   return fault.fault !== "removeMember";
 }
 
-function damagedLogs(random: Random, victim: string, context: GenerationContext): PlannedFault[] {
+function damagedFiles(random: Random, victim: string, context: GenerationContext): PlannedFault[] {
   const times: EpisodeOptions = { quietMs: 5_000, lengthMs: 1_500 };
+  const hitsBackend = withProbability(random.fork("backend"), 30);
   return episodes(random.fork("times"), context, times).flatMap(({ fromMs, untilMs }) => [
-    at(fromMs).damageLog(victim),
+    ...(hitsBackend ? [at(fromMs).damageRecord(victim), at(untilMs - 1).kill(victim)] : [at(fromMs).damageLog(victim)]),
     at(untilMs).restart(victim),
   ]);
 }

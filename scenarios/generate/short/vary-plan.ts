@@ -59,6 +59,7 @@ const lasting: readonly FaultName[] = [
   "promoteMember",
   "changeMembers",
   "damageLog",
+  "damageRecord",
   "changeRelease",
   "enableDowngrade",
 ];

@@ -5,6 +5,7 @@
 
 import {
   assert,
+  type BackendRepair,
   type Credential,
   type Input,
   InvariantViolation,
@@ -23,6 +24,7 @@ import {
   withFields,
   writeIdOf,
 } from "../../../core/index.ts";
+import { DamagedRecord } from "../../backend/damaged-records.ts";
 import { combine32, remainder } from "../../random.ts";
 import { kindOrders, kinds } from "../event-kinds.ts";
 import type { ScheduledEvent } from "../schedule.ts";
@@ -30,6 +32,7 @@ import { SimClock } from "./clock.ts";
 import { HostDisk } from "./host-disk.ts";
 import type { HostOptions, HostWorld, SimMember } from "./host-world.ts";
 import { inputOf, type PasswordResult } from "./passwords.ts";
+import { beginRepair } from "./repair.ts";
 import { soleWorkOf } from "./sole-work.ts";
 
 /** A crash that happens after a number of outputs. */
@@ -76,6 +79,8 @@ export class MemberHost {
   lastInputs: readonly Input[] = [];
   readonly #options: HostOptions<MemberHost>;
   readonly #world: HostWorld<MemberHost>;
+  /** Runs in the place of the member while its backend is damaged. */
+  #repair: BackendRepair | undefined;
   #crash: ArmedCrash | undefined;
   /** Events for the paused member, in order. */
   #held: ScheduledEvent[] = [];
@@ -116,6 +121,11 @@ export class MemberHost {
     return this.member !== undefined;
   }
 
+  /** Also true during a repair, in which only other members reach the process. */
+  get hasProcess(): boolean {
+    return this.isUp || this.#repair !== undefined;
+  }
+
   get nowMs(): number {
     return this.clock.nowMs(this.#world.timeUs);
   }
@@ -145,7 +155,7 @@ export class MemberHost {
 
   /** Starts a process, unless one runs or the member was not added yet. */
   start(): void {
-    if (this.member !== undefined || this.#belongs === "notYet") return;
+    if (this.hasProcess || this.#belongs === "notYet") return;
     const options = this.#options;
     this.processNumber += 1;
     this.lastRequestId = 0;
@@ -191,6 +201,8 @@ export class MemberHost {
 
   /** Ends the process at once. */
   kill(how: { readonly powerLoss: boolean; readonly failed?: "log" | "backend" }, detail: string): void {
+    this.#repair?.abandon();
+    this.#repair = undefined;
     if (this.member === undefined) return;
     this.member = undefined;
     this.paused = false;
@@ -264,12 +276,42 @@ export class MemberHost {
     return this.disk.damageLog(this.#options.random.fork(`damage/${this.processNumber}`));
   }
 
+  /** @returns which record; undefined when the backend is empty */
+  damageRecord(salt: number): string | undefined {
+    return this.disk.backend.damageRecord(this.#options.random.fork(`record/${salt}`));
+  }
+
+  /** A running member starts again, and a starting one begins the repair. */
+  #foundDamage({ message }: DamagedRecord): void {
+    if (this.isUp) {
+      this.kill({ powerLoss: false }, `restarts: ${message}`);
+      this.start();
+      return;
+    }
+    this.disk.backend.crash();
+    this.#repair = beginRepair(this.disk, this.#options, (sent) => this.#world.send(this.slot, sent));
+    this.#schedule(1, kinds.tick, 0, undefined);
+  }
+
+  #stepRepair(repair: BackendRepair, input: Input): void {
+    if (input.type === "peerMessage") repair.receive(input.message);
+    else if (input.type === "tick") repair.tick();
+    if (repair.state === "waiting") return;
+    this.#repair = undefined;
+    if (repair.state === "repaired") this.start();
+    else
+      this.#world.memberFailed(this, "member-refused-to-start", "its backend is damaged, and it knows no other member");
+  }
+
   // ---- inputs --------------------------------------------------------------------------------------------------
 
   /** @throws InvariantViolation while outputs of the last step are being carried out */
   step(input: Input): void {
     const { member } = this;
-    if (member === undefined) return;
+    if (member === undefined) {
+      if (this.#repair !== undefined) this.#stepRepair(this.#repair, input);
+      return;
+    }
     assert(!this.#isCarryingOut, "no input comes between the outputs of a step");
     if (this.#gatherUs === undefined) {
       this.#advance(member, [input]);
@@ -297,7 +339,7 @@ export class MemberHost {
     this.lastInputs = inputs;
     let outputs: readonly Output[];
     try {
-      outputs = member.stepAll(inputs);
+      outputs = this.disk.backend.readByMember(() => member.stepAll(inputs));
     } catch (error) {
       this.#failed(error);
       return;
@@ -487,7 +529,7 @@ export class MemberHost {
 
   #guard<Result>(body: () => Result): Result | undefined {
     try {
-      return body();
+      return this.disk.backend.readByMember(body);
     } catch (error) {
       this.#failed(error);
       return undefined;
@@ -495,6 +537,10 @@ export class MemberHost {
   }
 
   #failed(error: unknown): void {
+    if (error instanceof DamagedRecord) {
+      this.#foundDamage(error);
+      return;
+    }
     const reason = error instanceof Error ? `${error.name}: ${error.message}${placeOf(error)}` : String(error);
     this.#world.memberFailed(
       this,

@@ -131,8 +131,9 @@ export class KeptLog {
     follower.heardAtTick = this.#ticks;
   }
 
-  #noteChunk({ to, transferId, snapshotIndex }: SnapshotChunk): void {
-    if (transferId <= this.#lastTransferId) return;
+  #noteChunk({ to, term, transferId, snapshotIndex }: SnapshotChunk): void {
+    // The repair of a damaged backend has term 0, and is no transfer of a leader.
+    if (term === 0 || transferId <= this.#lastTransferId) return;
     this.#lastTransferId = transferId;
     const follower = this.#followerOf(to);
     follower.wasSentSnapshot = true;

@@ -19,12 +19,13 @@ import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { problemOfBackend } from "../../../chaos/member/backend/check.ts";
 import { openBackend } from "../../../chaos/member/backend.ts";
-import { BackendError } from "../../../chaos/member/start-error.ts";
+import { BackendError, DamagedBackend } from "../../../chaos/member/start-error.ts";
 import { buckets, bytesOfText, textOfBytes } from "../../../core/index.ts";
 
 const pageBytes = 4096;
 let home = "";
 let original: Buffer;
+let beforeLastCommit: Buffer;
 
 beforeAll(() => {
   // In memory if possible, because each file is synced once or twice.
@@ -33,6 +34,7 @@ beforeAll(() => {
   // Several commits create free pages. There are enough keys for two levels of branch pages, and values with overflow
   // pages.
   for (let round = 0; round < 4; round++) {
+    beforeLastCommit = readFileSync(join(home, "original", "db-1", "data.mdb"));
     for (let number = 0; number < 400; number++) {
       const value = bytesOfText(`${number}.${round}`.repeat(number % 100 === 0 ? 2_000 : 8));
       if (number % 4 >= round) backend.put("key", bytesOfText(`key ${String(number).padStart(200, "0")}`), value);
@@ -67,6 +69,23 @@ function contentOf(directory: string): string[] {
   } finally {
     backend.close();
   }
+}
+
+let intact: string[][] | undefined;
+/**
+ * The checksums find the changes that leave the trees valid. A flip in the number of a commit can select the previous one,
+ * which looks like a crash: the log supplies the rest.
+ */
+function expectWholeOrDamaged(directory: string): void {
+  intact ??= [original, beforeLastCommit].map((bytes) => contentOf(directoryWith(bytes)));
+  let found: string[];
+  try {
+    found = contentOf(directory);
+  } catch (error) {
+    if (error instanceof DamagedBackend) return;
+    throw error;
+  }
+  expect(intact).toContainEqual(found);
 }
 
 describe("a backend's file", () => {
@@ -142,7 +161,7 @@ describe("a backend's file", () => {
       for (const bytes of [zeros, swapped]) {
         const directory = directoryWith(bytes);
         const found = problemOfBackend(join(directory, "db-1"));
-        if (found === undefined) contentOf(directory);
+        if (found === undefined) expectWholeOrDamaged(directory);
         else {
           expect(found).toMatch(/data\.mdb, offset \d+: /);
           refused += 1;
@@ -180,7 +199,7 @@ describe("a backend's file", () => {
       bytes[offset] = (bytes[offset] as number) ^ (1 << (turn % 8));
       const directory = directoryWith(bytes);
       const found = problemOfBackend(join(directory, "db-1"));
-      if (found === undefined) contentOf(directory);
+      if (found === undefined) expectWholeOrDamaged(directory);
       else refused += 1;
       rmSync(directory, { recursive: true });
     }
@@ -193,7 +212,7 @@ describe("a backend's file", () => {
     const lock = join(directory, "db-1", "lock.mdb");
     rmSync(lock, { force: true });
     mkdirSync(lock);
-    expect(problemOfBackend(join(directory, "db-1"))).toBe(`${lock} is not a file`);
+    expect(() => openBackend(directory)).toThrow(`${lock} is not a file`);
   });
 });
 

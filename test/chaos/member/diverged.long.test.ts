@@ -370,20 +370,10 @@ test.each(["at its start", "after it has served", "after an unnoticed rollback"]
   },
 );
 
-test("0.5.0 reads the answers of this version, and an upgrade keeps the writes that 0.5.0 has stopped for", async ({
-  skip,
-}) => {
+test("an upgrade keeps the writes that 0.5.0 has stopped for", async ({ skip }) => {
   if (spawnSync("git", ["cat-file", "-e", lastRelease], { cwd: root }).status !== 0) skip("Git lacks the release");
   const program = join(buildRelease(lastRelease, temporaryFolder()), "dist/faultline.js");
   const shell = `exec "${process.execPath}" "${program}" etcd "$@"`;
-  const { n1: downgraded } = await grownCluster();
-  downgraded.restore();
-  downgraded.shell = shell;
-  const recovering = downgraded.start();
-  await recovering.logged("this member has recovered its lost state");
-  await recovering.logged(serves);
-  expect(await downgraded.count("together")).toBe(120);
-
   const { n1, n2, spare } = await grownCluster(shell);
   n1.restore();
   await n1.start({ isBlocked: true }).logged(serves);
@@ -398,6 +388,6 @@ test("0.5.0 reads the answers of this version, and an upgrade keeps the writes t
   n1.shell = shell;
   const refusing = n1.start({ isBlocked: true });
   expect(await refusing.ended()).toEqual({ exitCode: 1, signal: null });
-  expect(refusing.log).toContain("has format 2, and this release reads format 1");
+  expect(refusing.log).toContain("has format 3, and this release reads format 1");
   expect(await n2.count("alone")).toBe(0);
 });

@@ -42,7 +42,9 @@ async function expectAgreement(servers: readonly Server[]): Promise<void> {
   expect(answers).toEqual(servers.map(() => answers[0]));
 }
 
-test("each version catches up from the other by a snapshot, and opens the other's directory", async ({ skip }) => {
+test("each version catches up from the other by a snapshot, and this one opens the other's directory", async ({
+  skip,
+}) => {
   const hasRelease = spawnSync("git", ["cat-file", "-e", release], { cwd: root }).status === 0;
   skip(!hasRelease, `the history of this checkout lacks commit ${release}`);
   const released = releasedCommand();
@@ -66,9 +68,6 @@ test("each version catches up from the other by a snapshot, and opens the other'
   expect(await leaderOf(cluster)).toBe(upgraded);
   expect((await returnBySnapshot(released)).leader).toBe(upgraded);
 
-  await upgraded.kill("SIGTERM");
-  upgraded.start();
-  await expectAgreement(cluster.servers);
   target.command = ours.command;
   for (const server of cluster.servers) {
     await server.kill("SIGTERM");

@@ -118,12 +118,12 @@ describe("a start is refused with file, remedy and exit code", () => {
     [
       "the backend's file cut short",
       (m) => truncateSync(join(m, "snap/db-1/data.mdb"), 20_000),
-      /data\.mdb, offset 20000: the file ends here.*add it again/,
+      /data\.mdb, offset 20000: the file ends here.*from a snapshot/,
     ],
     [
       "a backend's file of zeros",
       (m) => writeFileSync(join(m, "snap/db-1/data.mdb"), new Uint8Array(40_000)),
-      /data\.mdb, offset 0: this is not the start of an LMDB file.*add it again/,
+      /data\.mdb, offset 0: this is not the start of an LMDB file.*from a snapshot/,
     ],
     [
       "a byte of the backend's state changed",
@@ -134,7 +134,7 @@ describe("a start is refused with file, remedy and exit code", () => {
         for (let at = bytes.indexOf("key-39"); at > 0; at = bytes.indexOf("key-39", at + 1)) bytes[at - 1] = 0x7f;
         writeFileSync(path, bytes);
       },
-      /member\/snap does not hold the state of a member: .*add it again/,
+      /data\.mdb: record \w+ of bucket .* is damaged: .*from a snapshot/,
     ],
     [
       "the end of the log gone",

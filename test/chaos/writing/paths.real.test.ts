@@ -232,7 +232,7 @@ describe("a data directory", () => {
   test("whose identity cannot be read, or is newer, is not called damaged", async () => {
     const unreadable = temporaryFolder({ "member/identity.json/file": "" });
     expect(await keysOfMember(unreadable)).toMatch(/cannot be read .*; check its owner, its permissions and the disk$/);
-    const newer = temporaryFolder({ "member/identity.json": '{"format":3}' });
+    const newer = temporaryFolder({ "member/identity.json": '{"format":4}' });
     expect(await keysOfMember(newer)).toMatch(/start the release that wrote it$/);
   });
 });
