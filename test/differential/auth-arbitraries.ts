@@ -6,7 +6,7 @@
  */
 import * as fc from "fast-check";
 import type { Plain } from "./messages.ts";
-import type { Sequence, Step } from "./steps.ts";
+import { type Sequence, type Step, alone as unshared } from "./steps.ts";
 
 const names = ["root", "alice", "bob"] as const;
 const user = fc.constantFrom<string>(...names, "alice", "bob", "carol", "");
@@ -125,16 +125,16 @@ const use: fc.Arbitrary<Step> = fc.oneof(
   {
     weight: 2,
     // Not open-ended: 3.4 checks such a watch like one of a single key (`avoided.ts`).
+    // Closed at once, because only in etcd a watch outlasts its permission.
     arbitrary: fc
       .tuple(
         interval.filter(({ rangeEnd }) => rangeEnd !== "\0"),
         asker,
-        fc.nat(2),
       )
       .map(
-        ([request, as, stream]): Step => ({
+        ([request, as]): Step => ({
           do: "watch",
-          stream,
+          stream: unshared,
           request,
           ...(as === undefined ? {} : { as }),
         }),
