@@ -4,7 +4,14 @@
 export { releaseOf } from "./apply/cluster-version.ts";
 export { decodeCommand, isWrite } from "./apply/command.ts";
 export { storedMembers } from "./apply/membership.ts";
-export { keyEntryCheck, type LoggedRequest, logPlaceKeys, restoredLog, restoreState } from "./apply/restore.ts";
+export {
+  keyEntryCheck,
+  type LoggedRequest,
+  logPlaceKeys,
+  ownMetaKeys,
+  restoredLog,
+  restoreState,
+} from "./apply/restore.ts";
 export { assert, InvariantViolation, unreachable } from "./assert.ts";
 export type { AuthChange } from "./auth/change.ts";
 export type { Credential } from "./auth/identity.ts";
@@ -47,7 +54,7 @@ export { isTombstone, mainRevisionOf, subRevisionOf } from "./mvcc/revision.ts";
 export { hashOfStoredKeys } from "./mvcc/stored-hash.ts";
 export { openAppliedView } from "./mvcc/unfinished.ts";
 export type { LogOperation, MemberEvent, Output, Retention, StopCause } from "./output.ts";
-export { decodePeerMessage, encodePeerMessage } from "./peer/codec.ts";
+export { decodePeerMessage, encodePeerMessage, type PeerCodecVersion, peerCodecVersion } from "./peer/codec.ts";
 export { describeMessage } from "./peer/describe.ts";
 export { type FieldVisitor, visitFields } from "./peer/fields.ts";
 export type { PeerMessage } from "./peer/message.ts";

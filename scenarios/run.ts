@@ -75,8 +75,6 @@ export interface RunResult<Kind = Plan> {
   readonly limit?: string;
   /** At that limit the cluster only made no progress. Absent: the run may have lost a write or a vote there. */
   readonly blocked?: true;
-  /** The simulator gave lost state back to a member, because no other member could reveal the loss. */
-  readonly lossUndone?: true;
   /** Why the machine was too busy to decide all checks of a drill. Absent: it was not, or all were decided. */
   readonly tooBusy?: string;
   /** The random plan of a built-in scenario has tested too little of the core. A run of any scenario can stand in for it. */

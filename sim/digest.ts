@@ -8,6 +8,7 @@ import {
   type Entry,
   type FieldVisitor,
   type KnownMatch,
+  type Lineage,
   type LogIndex,
   type MemberId,
   type PeerMessage,
@@ -103,14 +104,13 @@ export class Digest implements FieldVisitor {
     this.#ids(learners);
   }
 
-  registrations(
-    registrations: readonly Registration[],
-    soleIncarnations?: readonly { incarnation: number; endIndex: number }[],
-  ): void {
-    for (const { incarnation, endIndex } of soleIncarnations ?? []) {
-      this.add(incarnation);
-      this.add(endIndex);
-    }
+  lineage(lineage: Lineage | undefined): void {
+    this.#mix(lineage?.length ?? 0);
+    // The last mark stands for the whole log.
+    this.add(lineage?.at(-1)?.mark ?? 0);
+  }
+
+  registrations(registrations: readonly Registration[]): void {
     this.#mix(registrations.length);
     for (const { memberId, incarnation } of registrations) {
       this.id("member", memberId);

@@ -233,7 +233,7 @@ export class MemberProcess {
       onRemoved: (by) =>
         this.#loop.step({ type: "peerMessage", message: { type: "memberRemoved", from: by, to: memberId } }),
       onLink: (id, connected) => this.#loop.step({ type: "peerLink", memberId: id, connected }),
-      encode: (message) => encodePeerMessage(message, sent, checksum),
+      encode: (message, version) => encodePeerMessage(message, version, sent, checksum),
       decode: (bytes) => decodePeerMessage(bytes, received, checksum),
       problemOf: (message) => termProblem(message, this.#member.raft.term),
       onMessage: (message) => {

@@ -5,8 +5,8 @@
  * through the log before it serves clients.
  *
  * Stored form: key = hex id, value = etcd's JSON. Its id is a plain number that JSON.parse would round, so it is
- * written by hand and read from the key. `wasVoter` is not etcd's, because etcd has no demotion. Neither is
- * `soleTerms`, which is stored here because a restore from a snapshot drops this bucket. Source: etcd v3 API, Cluster;
+ * written by hand and read from the key. `wasVoter` is not etcd's, because etcd has no demotion.
+ * Source: etcd v3 API, Cluster;
  * etcd's backend contents, bucket members.
  */
 
@@ -14,14 +14,13 @@ import { assert, unreachable } from "../assert.ts";
 import { utf8Decode, utf8Encode } from "../bytes/bytes.ts";
 import { reached } from "../coverage/reached.ts";
 import type { RefusalName } from "../errors.ts";
-import { compareIds, hexOf, indexOf, type LogIndex, type MemberId, memberIdOf, type Term, termOf } from "../ids.ts";
+import { compareIds, hexOf, type MemberId, memberIdOf } from "../ids.ts";
 import type { Backend } from "../ports.ts";
 import { isSameList } from "../raft/cluster-configuration.ts";
 import type { Configuration } from "../raft/message.ts";
-import { type SoleTerm, withEndOfTerm, withSoleTerm } from "../raft/recovery/sole-terms.ts";
 import type { Answer, MemberRecord } from "../request.ts";
 import { withFields } from "../with-fields.ts";
-import type { ConfigurationRequest, ProposalId, ReconfigureCommand } from "./command.ts";
+import type { ConfigurationRequest, ReconfigureCommand } from "./command.ts";
 import { afterChange, decodeJoint, encodeJoint, type Joint, jointKey, refusalOfReconfigure } from "./joint.ts";
 
 type Storage = Pick<Backend, "scan" | "get" | "put" | "delete">;
@@ -40,7 +39,6 @@ export class Membership {
   /** In id order. */
   #known: readonly MemberRecord[] = [];
   readonly #removed = new Set<MemberId>();
-  readonly #soleTerms = new Map<MemberId, readonly SoleTerm[]>();
   /** Set while the old and the new voters decide together. */
   #joint: Joint | undefined;
 
@@ -51,11 +49,8 @@ export class Membership {
 
   reload(): void {
     const records: MemberRecord[] = [];
-    this.#soleTerms.clear();
     this.#backend.scan("members", { from: new Uint8Array(1), to: undefined }, (key, value) => {
-      const { record, soleTerms } = decodeMember(key, value);
-      records.push(record);
-      this.#soleTerms.set(record.memberId, soleTerms);
+      records.push(decodeMember(key, value));
       return true;
     });
     this.#known = records.sort(compareMembers);
@@ -103,39 +98,6 @@ export class Membership {
 
   get(memberId: MemberId): MemberRecord | undefined {
     return this.#known.find((record) => record.memberId === memberId);
-  }
-
-  /** The last terms in which that member was the sole voter, oldest first. */
-  soleTermsOf(memberId: MemberId): readonly SoleTerm[] {
-    return this.#soleTerms.get(memberId) ?? [];
-  }
-
-  /** Records the term of an applied command, if the sole voter has proposed it. */
-  noteProposal({ origin, incarnation }: ProposalId, term: Term): void {
-    let voter: MemberRecord | undefined;
-    for (const record of this.#known) {
-      if (record.isLearner) continue;
-      if (voter !== undefined) return;
-      voter = record;
-    }
-    // The commands of every forced new cluster have incarnation 0, so they identify no history.
-    if (voter?.memberId !== origin || this.#joint !== undefined || incarnation === 0) return;
-    const known = this.soleTermsOf(origin);
-    const terms = withSoleTerm(known, { term, incarnation });
-    if (terms === known) return;
-    this.#soleTerms.set(origin, terms);
-    this.#store(voter);
-  }
-
-  /** Call this before the first entry of a term is applied, with the entry before it. */
-  noteEndOfTerm(last: { readonly term: Term; readonly index: LogIndex }): void {
-    for (const record of this.#known) {
-      const known = this.soleTermsOf(record.memberId);
-      const terms = withEndOfTerm(known, last);
-      if (terms === known) continue;
-      this.#soleTerms.set(record.memberId, terms);
-      this.#store(record);
-    }
   }
 
   /** Stores the initial members of a new cluster. The list must be empty. */
@@ -246,7 +208,6 @@ export class Membership {
     this.#backend.delete("members", key);
     this.#backend.put("membersRemoved", key, utf8Encode("removed"));
     this.#removed.add(memberId);
-    this.#soleTerms.delete(memberId);
     this.#known = this.#known.filter((record) => record.memberId !== memberId);
   }
 
@@ -267,38 +228,26 @@ export class Membership {
 
   #store(record: MemberRecord): void {
     assert(record.memberId !== 0n, "a stored member has an id");
-    this.#backend.put(
-      "members",
-      utf8Encode(hexOf(record.memberId)),
-      encodeMember(record, this.soleTermsOf(record.memberId)),
-    );
+    this.#backend.put("members", utf8Encode(hexOf(record.memberId)), encodeMember(record));
   }
 }
 
 const compareMembers = (a: MemberRecord, b: MemberRecord): number => compareIds(a.memberId, b.memberId);
 
-function encodeMember(record: MemberRecord, soleTerms: readonly SoleTerm[]): Uint8Array {
+function encodeMember(record: MemberRecord): Uint8Array {
   const fields = [`"id":${BigInt.asUintN(64, record.memberId)}`, `"peerURLs":${JSON.stringify(record.peerUrls)}`];
   if (record.isLearner) fields.push(`"isLearner":true`);
   if (record.wasVoter === true) fields.push(`"wasVoter":true`);
   if (record.name !== "") fields.push(`"name":${JSON.stringify(record.name)}`);
   if (record.clientUrls.length > 0) fields.push(`"clientURLs":${JSON.stringify(record.clientUrls)}`);
-  if (soleTerms.length > 0)
-    fields.push(
-      `"soleTerms":${JSON.stringify(soleTerms.map(({ term, incarnation, endIndex }) => [term, incarnation, endIndex]))}`,
-    );
   return utf8Encode(`{${fields.join(",")}}`);
 }
 
-function decodeMember(
-  key: Uint8Array,
-  value: Uint8Array,
-): { readonly record: MemberRecord; readonly soleTerms: readonly SoleTerm[] } {
+function decodeMember(key: Uint8Array, value: Uint8Array): MemberRecord {
   const fields: unknown = JSON.parse(utf8Decode(value));
   assert(typeof fields === "object" && fields !== null, "a stored member is a JSON object");
-  const stored: { [name in "peerURLs" | "isLearner" | "wasVoter" | "name" | "clientURLs" | "soleTerms"]?: unknown } =
-    fields;
-  const record: MemberRecord = {
+  const stored: { [name in "peerURLs" | "isLearner" | "wasVoter" | "name" | "clientURLs"]?: unknown } = fields;
+  return {
     memberId: memberIdOf(BigInt(`0x${utf8Decode(key)}`)),
     name: typeof stored.name === "string" ? stored.name : "",
     peerUrls: textsOf(stored.peerURLs),
@@ -306,16 +255,6 @@ function decodeMember(
     isLearner: stored.isLearner === true,
     ...(stored.wasVoter === true ? { wasVoter: true } : {}),
   };
-  return { record, soleTerms: Array.isArray(stored.soleTerms) ? stored.soleTerms.map(decodeSoleTerm) : [] };
-}
-
-function decodeSoleTerm(stored: unknown): SoleTerm {
-  const [term, incarnation, endIndex]: readonly unknown[] = Array.isArray(stored) ? stored : [];
-  assert(
-    typeof term === "number" && typeof incarnation === "number" && typeof endIndex === "number",
-    "a stored sole term has three numbers",
-  );
-  return { term: termOf(term), incarnation, endIndex: indexOf(endIndex) };
 }
 
 function textsOf(value: unknown): readonly string[] {

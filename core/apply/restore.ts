@@ -21,6 +21,7 @@ import { installedAtName } from "../storage/snapshot.ts";
 import { type Command, encodeCommand } from "./command.ts";
 import { jointKey } from "./joint.ts";
 import { StateMachine } from "./state-machine.ts";
+import { lineageName } from "./stored-lineage.ts";
 
 /** A request in the log of another server that its backend does not contain yet. */
 export type LoggedRequest = Omit<Command, "id">;
@@ -40,8 +41,10 @@ export interface Restoration {
   readonly bumpRevisions: number | undefined;
 }
 
+/** Entries of bucket meta that etcd does not have. Snapshot files leave them out. */
+export const ownMetaKeys: readonly string[] = [installedAtName, lineageName];
 /** Entries of bucket meta about a member's position in its log. They are not copied from a snapshot. */
-export const logPlaceKeys: readonly string[] = ["consistent_index", "term", "confState", installedAtName];
+export const logPlaceKeys: readonly string[] = ["consistent_index", "term", "confState", ...ownMetaKeys];
 
 /** Returns a function that checks one entry of bucket `key`. It throws InvariantViolation for an invalid one. */
 export function keyEntryCheck(): (revision: Uint8Array, value: Uint8Array) => void {
@@ -88,6 +91,7 @@ export function restoreState({ backend, config, logged, members, bumpRevisions }
     const revision = machine.store.currentRevision + bumpRevisions;
     backend.put("meta", utf8Encode("scheduledCompactRev"), encodeRevision(revision, 0, false));
   }
+  backend.delete("meta", utf8Encode(lineageName));
   backend.put("meta", utf8Encode("consistent_index"), bytesOfCount(base.index));
   backend.put("meta", utf8Encode("term"), bytesOfCount(base.term));
   return { revision: machine.store.currentRevision, hasChangedKeys: wasUnfinished || needsKeys };

@@ -33,7 +33,8 @@ import { type AnswerRoom, noCaller, unlimitedRoom } from "../mvcc/answer-memory.
 import type { Change } from "../mvcc/change.ts";
 import { Store, type StoredHash } from "../mvcc/store.ts";
 import type { Backend } from "../ports.ts";
-import type { Entry } from "../raft/message.ts";
+import { lineageEndingIn, withTerm } from "../raft/lineage.ts";
+import type { Entry, Lineage } from "../raft/message.ts";
 import type {
   Answer,
   LeaseGrantRequest,
@@ -59,6 +60,7 @@ import {
 import { beginRead, type LongRequest } from "./long-read.ts";
 import { Membership } from "./membership.ts";
 import { isReadOnly } from "./quota-cost.ts";
+import { storedLineage, storeLineage } from "./stored-lineage.ts";
 import { applyDeleteRange, applyPut, applyTxn, type KeySpace, type Outcome } from "./txn.ts";
 
 const consistentIndexKey = utf8Encode("consistent_index");
@@ -111,6 +113,7 @@ export class StateMachine {
   readonly #space: KeySpace;
   #index: LogIndex = noIndex;
   #term: Term = noTerm;
+  #lineage: Lineage = [];
   #isApplying = false;
 
   constructor({ backend, config, bootstrapMembers, withoutKeys = false }: StateMachineOptions) {
@@ -140,6 +143,7 @@ export class StateMachine {
     this.#isApplying = true;
     this.#index = indexOf(this.#readMeta(consistentIndexKey));
     this.#term = termOf(this.#readMeta(termKey));
+    this.#lineage = lineageEndingIn(storedLineage(this.#backend), { index: this.#index, term: this.#term });
     this.membership.reload();
     this.alarms.reload();
     this.auth.reload();
@@ -156,6 +160,11 @@ export class StateMachine {
   /** Term of the last entry applied. */
   get appliedTerm(): Term {
     return this.#term;
+  }
+
+  /** Of the applied entries. */
+  get lineage(): Lineage {
+    return this.#lineage;
   }
 
   /**
@@ -197,8 +206,6 @@ export class StateMachine {
       return this.#applyInSlices(entry, id, identity, request, roomOf(id));
     }
     this.#noteApplied(entry);
-    // Each start publishes the member before it serves, so the commands above need not count.
-    this.membership.noteProposal(id, entry.term);
     switch (request.type) {
       case "publishMember": {
         const known = this.membership.publish(request.memberId, request);
@@ -262,12 +269,13 @@ export class StateMachine {
   }
 
   #noteApplied(entry: Entry): void {
-    if (entry.term !== this.#term) this.membership.noteEndOfTerm({ term: this.#term, index: this.#index });
     this.#index = entry.index;
     this.#backend.put("meta", consistentIndexKey, bytesOfCount(entry.index));
     if (entry.term === this.#term) return;
     this.#term = entry.term;
     this.#backend.put("meta", termKey, bytesOfCount(entry.term));
+    this.#lineage = withTerm(this.#lineage, entry);
+    storeLineage(this.#backend, this.#lineage);
   }
 
   /** Checks alarms before permissions, so a client without permission also learns of a full disk. */

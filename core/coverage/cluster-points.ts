@@ -53,6 +53,8 @@ export const clusterPoints = {
   "recovery/leader-changed": "The leader changed while a recovering member was catching up.",
   "recovery/check-ended-without-all-voters":
     "A starting member stopped waiting for answers without having heard a leader.",
+  "recovery/holder-prevented-election": "A starting member did not support a log that lacks entries of another member.",
+  "recovery/other-history-met": "A member received a message from a member with another history.",
   "recovery/completed": "A member that had lost state counted towards quorums again.",
   "recovery/registered-member-removed": "A member that once lost state was removed from the cluster.",
   "recovery/incarnation-too-low": "A member learned that one of its earlier starts had a higher incarnation.",

@@ -11,7 +11,6 @@ import type { Entry } from "../raft/message.ts";
 import { Raft } from "../raft/raft.ts";
 import type { HistoryRecord } from "../raft/recovery/history-record.ts";
 import type { DiskEvidence } from "../raft/recovery/recovery-state.ts";
-import { withKnownEnds } from "../raft/recovery/sole-terms.ts";
 import { Applier } from "../server/applier.ts";
 import { AttributePublisher } from "../server/attribute-publisher.ts";
 import { ForwardedProposals } from "../server/forwarded-proposals.ts";
@@ -85,7 +84,7 @@ export function createModules(
     recoveryStatus: "checking",
     stateLoss: log.isDamaged ? "damaged entries" : undefined,
     disk: start.disk,
-    soleTermsOf: (id) => withKnownEnds(machine.membership.soleTermsOf(id), machine.appliedTerm),
+    lineage: machine.lineage,
     isWrite,
     hasRemovedMembers: machine.membership.hasRemovedMembers,
     leaveJoint: () =>

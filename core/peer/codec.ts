@@ -13,8 +13,9 @@ import { UntrustedReader } from "../bytes/untrusted-reader.ts";
 import type { MemberId, Term } from "../ids.ts";
 import type { CompactionHash } from "../mvcc/hash.ts";
 import type { Checksum } from "../ports.ts";
-import type { RaftMessage } from "../raft/message.ts";
-import { type RoundFlag, roundFlags, visitFields } from "./fields.ts";
+import { readLineage } from "../raft/lineage.ts";
+import type { HeldLog, Lineage, RaftMessage } from "../raft/message.ts";
+import { type RoundFlag, roundFlags, visitFields, visitFieldsOfVersion9 } from "./fields.ts";
 import type { PeerMessage } from "./message.ts";
 import {
   readAppliedConfiguration,
@@ -31,11 +32,12 @@ import {
   readRegistrations,
   readTerm,
 } from "./parts.ts";
-import { splitSoleIncarnations } from "./sole-incarnations.ts";
 import { MessageWriter } from "./writer.ts";
 
-/** Increase this when the encoding of a message changes. Members of different versions cannot communicate. */
-export const peerCodecVersion = 9;
+/** Increase this when the encoding of a message changes. */
+export const peerCodecVersion = 10;
+/** A member also speaks version 9, which has no lineage, so that a cluster of release 0.6.0 can upgrade member by member. */
+export type PeerCodecVersion = typeof peerCodecVersion | 9;
 
 const sumBytes = 4;
 
@@ -77,14 +79,20 @@ const kindBytes: { readonly [Kind in PeerMessage["type"]]: number } = Object.fro
 ) as { [Kind in ListedKind]: number };
 
 /** A slab, kept by the caller for all its messages, saves an allocation for each of them. */
-export function encodePeerMessage(message: PeerMessage, slab?: ByteSlab, checksum?: Checksum): Uint8Array {
+export function encodePeerMessage(
+  message: PeerMessage,
+  version: PeerCodecVersion = peerCodecVersion,
+  slab?: ByteSlab,
+  checksum?: Checksum,
+): Uint8Array {
   const sizeBytes = sizeGuess(message);
   const writer = new MessageWriter(slab?.take(sizeBytes) ?? new Uint8Array(sizeBytes));
-  writer.byte(peerCodecVersion);
+  writer.byte(version);
   writer.byte(kindBytes[message.type]);
   writer.id("from", message.from);
   writer.id("to", message.to);
-  visitFields(writer, message);
+  if (version === peerCodecVersion) visitFields(writer, message);
+  else visitFieldsOfVersion9(writer, message);
   const end = writer.length;
   for (let left = sumBytes; left > 0; left--) writer.byte(0);
   const bytes = writer.finish();
@@ -114,7 +122,7 @@ export function decodePeerMessage(
 ): PeerMessage | { readonly malformed: string } {
   const version = bytes[0];
   if (version === undefined) return { malformed: "peer message is empty" };
-  if (version !== peerCodecVersion) {
+  if (version !== peerCodecVersion && version !== 9) {
     return { malformed: `peer message has format version ${version}, expected ${peerCodecVersion}` };
   }
   const end = bytes.length - sumBytes;
@@ -124,11 +132,14 @@ export function decodePeerMessage(
   const kindByte = reader.byte();
   const kind = kinds[kindByte];
   if (kind === undefined) return { malformed: `peer message has unknown kind ${kindByte}` };
-  const message = readMessage(reader, kind);
+  const message = readMessage(reader, kind, version === peerCodecVersion ? readLineage : readNoLineage);
   if (reader.failed) return { malformed: `peer message of kind ${kind} is cut short or has an impossible field` };
   if (!reader.complete) return { malformed: `peer message of kind ${kind} has bytes after its end` };
   return message;
 }
+
+type LineageReader = (reader: UntrustedReader) => Lineage | undefined;
+const readNoLineage: LineageReader = () => undefined;
 
 function sizeGuess(message: PeerMessage): number {
   let size = 96;
@@ -144,7 +155,7 @@ function sizeGuess(message: PeerMessage): number {
  * Reads the fields in the order of the object literals. The result is invalid if the reader has failed. A spread would
  * cost more than the rest of the decoding.
  */
-function readMessage(reader: UntrustedReader, type: ListedKind): PeerMessage {
+function readMessage(reader: UntrustedReader, type: ListedKind, lineageOf: LineageReader): PeerMessage {
   const from = readMember(reader);
   const to = readMember(reader);
   switch (type) {
@@ -163,7 +174,7 @@ function readMessage(reader: UntrustedReader, type: ListedKind): PeerMessage {
     }
     default:
       // All other messages belong to Raft and carry a term.
-      return readRaftMessage(reader, type, { from, to, term: readTerm(reader) });
+      return readRaftMessage(reader, type, { from, to, term: readTerm(reader) }, lineageOf);
   }
 }
 
@@ -173,13 +184,31 @@ function readRaftMessage(
   reader: UntrustedReader,
   type: RaftKind,
   { from, to, term }: { readonly from: MemberId; readonly to: MemberId; readonly term: Term },
+  lineageOf: LineageReader,
 ): PeerMessage {
   switch (type) {
     case "preVote":
-      return { type, from, to, term, lastIndex: readIndex(reader), lastTerm: readTerm(reader) };
+      return {
+        type,
+        from,
+        to,
+        term,
+        lastIndex: readIndex(reader),
+        lastTerm: readTerm(reader),
+        lineage: lineageOf(reader),
+      };
     case "vote": {
       const lastIndex = readIndex(reader);
-      return { type, from, to, term, lastIndex, lastTerm: readTerm(reader), transfer: reader.flag() };
+      return {
+        type,
+        from,
+        to,
+        term,
+        lastIndex,
+        lastTerm: readTerm(reader),
+        transfer: reader.flag(),
+        lineage: lineageOf(reader),
+      };
     }
     case "preVoteReply":
       return { type, from, to, term, granted: reader.flag(), committed: readCommitted(reader) };
@@ -203,7 +232,18 @@ function readRaftMessage(
       const commitIndex = readIndex(reader);
       const toIncarnation = reader.varint();
       const entries = readEntries(reader, { prevIndex, prevTerm, term });
-      return { type, from, to, term, prevIndex, prevTerm, entries, commitIndex, toIncarnation };
+      return {
+        type,
+        from,
+        to,
+        term,
+        prevIndex,
+        prevTerm,
+        entries,
+        commitIndex,
+        toIncarnation,
+        lineage: lineageOf(reader),
+      };
     }
     case "appendAccepted": {
       const matchIndex = readIndex(reader);
@@ -229,6 +269,7 @@ function readRaftMessage(
         toIncarnation,
         readRound: reader.varint(),
         knownMatch: readKnownMatch(reader),
+        lineage: lineageOf(reader),
       };
     }
     case "heartbeatReply": {
@@ -241,7 +282,16 @@ function readRaftMessage(
       return { type, from, to, term, readContext: reader.varint(), incarnation: reader.varint() };
     case "readIndexReply": {
       const readContext = reader.varint();
-      return { type, from, to, term, readContext, incarnation: reader.varint(), readIndex: readIndex(reader) };
+      return {
+        type,
+        from,
+        to,
+        term,
+        readContext,
+        incarnation: reader.varint(),
+        readIndex: readIndex(reader),
+        lineage: lineageOf(reader),
+      };
     }
     case "propose": {
       const incarnation = reader.varint();
@@ -273,6 +323,7 @@ function readRaftMessage(
         chunk,
         last,
         bytes: reader.byteString(),
+        lineage: lineageOf(reader),
       };
     }
     case "snapshotChunkReply":
@@ -325,12 +376,19 @@ function readRaftMessage(
         hasServed,
         leads,
         applied,
-        ...splitSoleIncarnations(readRegistrations(reader)),
+        registrations: readRegistrations(reader),
+        log: readHeldLog(reader, lineageOf(reader)),
       };
     }
     default:
       return unreachable(type);
   }
+}
+
+function readHeldLog(reader: UntrustedReader, lineage: Lineage | undefined): HeldLog | undefined {
+  if (lineage === undefined) return undefined;
+  const lastIndex = readIndex(reader);
+  return { lineage, lastIndex, lastTerm: readTerm(reader), commitIndex: readIndex(reader), canLead: reader.flag() };
 }
 
 function readCall(

@@ -5,7 +5,7 @@
 import { hexOf, type LogIndex, type Term } from "../ids.ts";
 import type { CompactionHash } from "../mvcc/hash.ts";
 import { describeConfiguration, describeData, describeEntry } from "../raft/describe.ts";
-import type { Configuration, Entry, KnownMatch, Registration, SoleIncarnation } from "../raft/message.ts";
+import type { Configuration, Entry, KnownMatch, Registration } from "../raft/message.ts";
 import { type FieldVisitor, type RoundFlag, visitFields } from "./fields.ts";
 import type { PeerMessage } from "./message.ts";
 
@@ -57,9 +57,7 @@ class FieldPrinter implements FieldVisitor {
     this.#print(name, `[${describeConfiguration(configuration)}]`);
   }
 
-  registrations(registrations: readonly Registration[], soleIncarnations: readonly SoleIncarnation[] = []): void {
-    const sole = soleIncarnations.map(({ incarnation, endIndex }) => `${incarnation}:${endIndex}`);
-    if (sole.length > 0) this.#print("sole-incarnations", `(${sole.join(" ")})`);
+  registrations(registrations: readonly Registration[]): void {
     if (registrations.length === 0) return;
     this.#print("registered", `(${registrations.map((one) => `${hexOf(one.memberId)}:${one.incarnation}`).join(" ")})`);
   }
@@ -87,6 +85,10 @@ class FieldPrinter implements FieldVisitor {
 
   compactions(compactions: readonly CompactionHash[]): void {
     this.#print("compactions", `(${compactions.map(({ revision, hash }) => `${revision}:${hash}`).join(" ")})`);
+  }
+
+  lineage(): void {
+    // Its marks are random, and the positions in the other fields show its terms.
   }
 
   #print(name: string, value: string | number): void {

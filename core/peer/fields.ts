@@ -12,8 +12,8 @@ import type {
   Configuration,
   Entry,
   KnownMatch,
+  Lineage,
   Registration,
-  SoleIncarnation,
 } from "../raft/message.ts";
 import type { PeerMessage } from "./message.ts";
 
@@ -37,7 +37,7 @@ export interface FieldVisitor {
   position(name: string, index: LogIndex, term: Term): void;
   entries(entries: readonly Entry[]): void;
   configuration(name: string, configuration: Configuration): void;
-  registrations(registrations: readonly Registration[], soleIncarnations?: readonly SoleIncarnation[]): void;
+  registrations(registrations: readonly Registration[]): void;
   round(round: number, flag: RoundFlag | undefined): void;
   knownMatch(match: KnownMatch | undefined): void;
   /** Keys or commands. */
@@ -46,10 +46,39 @@ export interface FieldVisitor {
   /** Bytes without a readable form. */
   chunk(bytes: Uint8Array): void;
   compactions(compactions: readonly CompactionHash[]): void;
+  /** Undefined is encoded as an empty list. */
+  lineage(lineage: Lineage | undefined): void;
 }
 
 /** Visits every field except `type`, `from` and `to`. */
 export function visitFields(visitor: FieldVisitor, message: PeerMessage): void {
+  visitFieldsOfVersion9(visitor, message);
+  switch (message.type) {
+    case "preVote":
+    case "vote":
+    case "append":
+    case "heartbeat":
+    case "readIndexReply":
+    case "snapshotChunk":
+      visitor.lineage(message.lineage);
+      return;
+    case "helloReply": {
+      const { log } = message;
+      visitor.lineage(log?.lineage);
+      if (log === undefined) return;
+      visitor.position("last", log.lastIndex, log.lastTerm);
+      visitor.count("commit", log.commitIndex);
+      visitor.flag("can-lead", log.canLead);
+      return;
+    }
+    default:
+      // All other messages have no further fields.
+      return;
+  }
+}
+
+/** Visits the fields that release 0.6.0 knows. The later ones follow them. */
+export function visitFieldsOfVersion9(visitor: FieldVisitor, message: PeerMessage): void {
   switch (message.type) {
     case "preVote":
       visitor.count("term", message.term);
@@ -159,7 +188,7 @@ export function visitFields(visitor: FieldVisitor, message: PeerMessage): void {
       visitor.flag("has-served", message.hasServed);
       visitor.flag("leads", message.leads);
       visitApplied(visitor, message.applied);
-      visitor.registrations(message.registrations, message.soleIncarnations);
+      visitor.registrations(message.registrations);
       return;
     case "register":
       visitor.count("term", message.term);

@@ -4,9 +4,9 @@
 import { ByteWriter } from "../bytes/byte-io.ts";
 import type { LogIndex, MemberId, Term } from "../ids.ts";
 import type { CompactionHash } from "../mvcc/hash.ts";
-import type { Configuration, Entry, KnownMatch, Registration, SoleIncarnation } from "../raft/message.ts";
+import { writeLineage } from "../raft/lineage.ts";
+import type { Configuration, Entry, KnownMatch, Lineage, Registration } from "../raft/message.ts";
 import { type FieldVisitor, type RoundFlag, roundFlags } from "./fields.ts";
-import { joinSoleIncarnations } from "./sole-incarnations.ts";
 
 export class MessageWriter implements FieldVisitor {
   readonly #bytes: ByteWriter;
@@ -75,11 +75,9 @@ export class MessageWriter implements FieldVisitor {
     this.#ids(learners);
   }
 
-  registrations(registrations: readonly Registration[], soleIncarnations?: readonly SoleIncarnation[]): void {
-    const joined =
-      soleIncarnations === undefined ? registrations : joinSoleIncarnations({ registrations, soleIncarnations });
-    this.#bytes.varint(joined.length);
-    for (const { memberId, incarnation } of joined) {
+  registrations(registrations: readonly Registration[]): void {
+    this.#bytes.varint(registrations.length);
+    for (const { memberId, incarnation } of registrations) {
       this.#bytes.id(memberId);
       this.#bytes.varint(incarnation);
     }
@@ -116,6 +114,10 @@ export class MessageWriter implements FieldVisitor {
       this.#bytes.varint(revision);
       this.#bytes.varint(hash);
     }
+  }
+
+  lineage(lineage: Lineage = []): void {
+    writeLineage(this.#bytes, lineage);
   }
 
   #flag(value: boolean): void {

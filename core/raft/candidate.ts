@@ -28,7 +28,7 @@ export function campaign(state: RaftState, options: { readonly transfer: boolean
   reached("raft/campaign-held-by-promise", state.promisedTicks > 0 && !options.transfer);
   if (state.promisedTicks > 0 && !options.transfer) return;
   state.resetElectionTimer();
-  if (state.recovery.status !== "normal") return;
+  if (!state.recovery.canCampaign) return;
   if (state.log.hasUnappliedConfiguration()) return;
   if (state.config.preVote && !options.transfer && !cluster.isSoleVoter) becomePreCandidate(state);
   else becomeCandidate(state, options.transfer);
@@ -84,9 +84,9 @@ function becomePreCandidate(state: RaftState): void {
   state.clearVotes();
   state.votes.set(state.id, true);
   const term = termOf(state.term + 1);
-  const { lastIndex, lastTerm } = state.log;
+  const { lastIndex, lastTerm, lineage } = state.log;
   for (const to of state.cluster.voterIds) {
-    if (to !== state.id) state.sendOnTerm({ type: "preVote", from: state.id, to, term, lastIndex, lastTerm });
+    if (to !== state.id) state.sendOnTerm({ type: "preVote", from: state.id, to, term, lastIndex, lastTerm, lineage });
   }
 }
 
@@ -98,10 +98,10 @@ function becomeCandidate(state: RaftState, transfer: boolean): void {
   state.votedFor = state.id;
   state.votes.set(state.id, true);
   const term: Term = state.term;
-  const { lastIndex, lastTerm } = state.log;
+  const { lastIndex, lastTerm, lineage } = state.log;
   for (const to of state.cluster.voterIds) {
     if (to === state.id) continue;
-    state.messagesAfterPersist.push({ type: "vote", from: state.id, to, term, lastIndex, lastTerm, transfer });
+    state.messagesAfterPersist.push({ type: "vote", from: state.id, to, term, lastIndex, lastTerm, transfer, lineage });
   }
   if (state.cluster.isSoleVoter) becomeLeader(state);
 }

@@ -46,7 +46,6 @@ function handleAppend(state: RaftState, message: Append): void {
     requestSnapshot(state, message.from);
     return;
   }
-  if (!recovery.acceptsAppend(message)) return;
   reached("raft/append-before-compacted-log", message.prevIndex + 1 < log.firstIndex);
   // Every leader has all committed entries, so an append that begins before the commit index matches there. Its start may
   // be compacted here, and only entries after the commit index can be new.

@@ -8,7 +8,7 @@ import { indexOf, type LogIndex, type MemberId } from "../ids.ts";
 import { membersOf } from "./cluster-configuration.ts";
 import { DuplicateFilter } from "./duplicate-filter.ts";
 import { Progress } from "./leader/progress.ts";
-import type { Configuration } from "./message.ts";
+import type { Configuration, Lineage } from "./message.ts";
 import { reachedByQuorum } from "./quorum.ts";
 import { ReadLease } from "./read-lease.ts";
 import { LeaderReads } from "./readindex.ts";
@@ -32,6 +32,8 @@ export class Leadership {
   readonly forwarded: DuplicateFilter;
   /** Index of the empty entry with which this leader began. All later entries have its term. */
   readonly startIndex: LogIndex;
+  /** The last term of the lineage, once that entry is appended. */
+  ownTerm: Lineage = [];
   /** Bytes of the uncommitted entries in the log. */
   uncommittedBytes = 0;
   /** No membership change is after this index. The next one is appended once this index is applied. */

@@ -11,7 +11,8 @@ import { assert } from "../assert.ts";
 import { reached } from "../coverage/reached.ts";
 import { indexOf, type LogIndex, type Term } from "../ids.ts";
 import { EntryWindow } from "./entry-window.ts";
-import type { AppendAccepted, DurableAcknowledgement, Entry, EntryList } from "./message.ts";
+import { lineageEndingIn, withTerm } from "./lineage.ts";
+import type { AppendAccepted, DurableAcknowledgement, Entry, EntryList, Lineage } from "./message.ts";
 
 /** Size of an entry in batches and limits: its data, index and term. */
 export const entryBytes = (entry: Entry): number => entry.data.length + 16;
@@ -34,6 +35,9 @@ export interface LogEnd {
   readonly lastTerm: Term;
 }
 
+export const isAtLeastAsUpToDate = (one: LogEnd, other: LogEnd): boolean =>
+  one.lastTerm > other.lastTerm || (one.lastTerm === other.lastTerm && one.lastIndex >= other.lastIndex);
+
 export class RaftLog {
   /** The entry at position 0 has index baseIndex + 1. */
   private entries: EntryWindow;
@@ -50,6 +54,8 @@ export class RaftLog {
   writtenIndex: LogIndex;
   /** Last entry that is durable on this member. */
   stableIndex: LogIndex;
+  /** Up to the last entry. Replaced at each change, so messages can share it. */
+  lineage: Lineage;
 
   /** Takes over what was found on the disk. All of it is durable. `commitIndex` is a hint and may be too high. */
   constructor(found: {
@@ -58,6 +64,8 @@ export class RaftLog {
     readonly entries: EntryList;
     readonly commitIndex: LogIndex;
     readonly appliedIndex: LogIndex;
+    /** Up to `appliedIndex`. */
+    readonly lineage?: Lineage | undefined;
   }) {
     this.baseIndex = found.baseIndex;
     this.baseTerm = found.baseTerm;
@@ -72,6 +80,7 @@ export class RaftLog {
     this.writtenIndex = this.lastIndex;
     this.stableIndex = this.lastIndex;
     this.commitIndex = indexOf(Math.max(found.appliedIndex, Math.min(found.commitIndex, this.lastIndex)));
+    this.lineage = this.lineageFrom(found.appliedIndex, found.lineage);
   }
 
   get firstIndex(): LogIndex {
@@ -98,8 +107,7 @@ export class RaftLog {
 
   /** Whether a log with that end contains all committed entries of this one. The last terms are compared first. */
   isUpToDate(other: LogEnd): boolean {
-    const lastTerm = this.lastTerm;
-    return other.lastTerm > lastTerm || (other.lastTerm === lastTerm && other.lastIndex >= this.lastIndex);
+    return isAtLeastAsUpToDate(other, this);
   }
 
   /**
@@ -132,6 +140,7 @@ export class RaftLog {
   append(entry: Entry): void {
     assert(entry.index === this.lastIndex + 1, "an entry does not follow the log", entry.index, this.lastIndex);
     assert(entry.term >= this.lastTerm, "an entry has a lower term than the one before it", entry.term);
+    if (entry.term !== this.lastTerm) this.lineage = withTerm(this.lineage, entry);
     this.entries.push(entry);
     this.lastIndex = entry.index;
   }
@@ -244,8 +253,10 @@ export class RaftLog {
   /**
    * A snapshot that ends in (index, term) is installed. If the log has that entry, the entries after it stay, because
    * they may have been acknowledged. Otherwise the log begins again after the snapshot.
+   *
+   * @param lineage of the snapshot
    */
-  install(index: LogIndex, term: Term): void {
+  install(index: LogIndex, term: Term, lineage?: Lineage): void {
     assert(index > this.handedIndex, "a snapshot older than the applied state was installed", index, this.handedIndex);
     reached("snapshot/matched-log", this.termAt(index) === term);
     if (this.termAt(index) !== term) {
@@ -263,6 +274,7 @@ export class RaftLog {
     this.appliedIndex = index;
     if (this.stableIndex < index) this.stableIndex = index;
     if (this.writtenIndex < index) this.writtenIndex = index;
+    this.lineage = this.lineageFrom(index, lineage);
   }
 
   /** Whether a committed configuration entry is not applied yet. */
@@ -278,12 +290,27 @@ export class RaftLog {
     return undefined;
   }
 
+  /** Extends the lineage of the applied state by the entries after it. */
+  private lineageFrom(appliedIndex: LogIndex, applied: Lineage = []): Lineage {
+    const term = this.termAt(appliedIndex);
+    assert(term !== undefined, "the applied state ends in the log", appliedIndex);
+    let lineage = lineageEndingIn(applied, { index: appliedIndex, term });
+    for (let index = appliedIndex + 1; lineage.at(-1)?.term !== this.lastTerm; index++) {
+      const entry = this.entryAt(indexOf(index));
+      assert(entry !== undefined, "the log has an entry of its last term", index);
+      if (entry.term !== lineage.at(-1)?.term) lineage = withTerm(lineage, entry);
+    }
+    return lineage;
+  }
+
   private cutFrom(index: LogIndex): void {
     reached("raft/entries-cut-during-write", this.writtenIndex >= index && this.writtenIndex > this.stableIndex);
     reached("membership/change-overwritten", index > this.commitIndex && this.entryAt(index)?.kind === "configuration");
     const kept = indexOf(index - 1);
     this.entries.cutTo(kept - this.baseIndex);
     this.lastIndex = kept;
+    const starts = this.lineage.filter((start) => start.index <= kept);
+    this.lineage = lineageEndingIn(starts, { index: kept, term: this.lastTerm });
     if (this.writtenIndex > kept) this.writtenIndex = kept;
     if (this.stableIndex > kept) this.stableIndex = kept;
     for (const write of this.writes) if (write.stableIndex > kept) write.stableIndex = kept;

@@ -7,7 +7,7 @@
  */
 import type { LogIndex, MemberId, Term } from "../ids.ts";
 
-/** `command`: a request, encoded by core/apply/command.ts. `configuration`: a membership change. `empty`: begins a term. */
+/** `command`: a request, encoded by core/apply/command.ts. `configuration`: a membership change. `empty`: begins a term, with its mark. */
 export type EntryKind = "empty" | "command" | "configuration";
 
 export interface Entry {
@@ -71,26 +71,50 @@ export interface AppliedConfiguration {
   readonly configuration: Configuration;
 }
 
+/** The entries of a log from `index` on, up to the next term, were written by the leadership with that mark. */
+export interface TermStart {
+  readonly term: Term;
+  readonly index: LogIndex;
+  readonly mark: number;
+}
+
+/** The last terms of a log, oldest first. See lineage.ts. */
+export type Lineage = readonly TermStart[];
+
+interface WithLineage {
+  /** Of the sender's log. A leader sends only its own term to a follower that has it. Release 0.6.0 sends none. */
+  readonly lineage?: Lineage | undefined;
+}
+
+export interface CandidateLog extends WithLineage {
+  readonly lastIndex: LogIndex;
+  readonly lastTerm: Term;
+}
+
+/** The log of a member that answers `hello`. See recovery/holders.ts. */
+export interface HeldLog extends CandidateLog {
+  readonly lineage: Lineage;
+  readonly commitIndex: LogIndex;
+  /** The member votes, and has no reason to distrust its disk. */
+  readonly canLead: boolean;
+}
+
 interface Addressed {
   readonly from: MemberId;
   readonly to: MemberId;
   readonly term: Term;
 }
 
-export interface PreVote extends Addressed {
+export interface PreVote extends Addressed, CandidateLog {
   readonly type: "preVote";
-  readonly lastIndex: LogIndex;
-  readonly lastTerm: Term;
 }
 export interface PreVoteReply extends Addressed {
   readonly type: "preVoteReply";
   readonly granted: boolean;
   readonly committed: Committed;
 }
-export interface Vote extends Addressed {
+export interface Vote extends Addressed, CandidateLog {
   readonly type: "vote";
-  readonly lastIndex: LogIndex;
-  readonly lastTerm: Term;
   /** The leader asked for this campaign, so voters do not ignore it while they hear that leader. */
   readonly transfer: boolean;
 }
@@ -103,7 +127,7 @@ export interface VoteReply extends Addressed {
   /** The registrations of the voter. They may invalidate another vote that the candidate has counted. */
   readonly registrations: readonly Registration[];
 }
-export interface Append extends Addressed {
+export interface Append extends Addressed, WithLineage {
   readonly type: "append";
   readonly prevIndex: LogIndex;
   readonly prevTerm: Term;
@@ -132,7 +156,7 @@ export interface AppendRejected extends Addressed {
   readonly hintTerm: Term;
   readonly incarnation: number;
 }
-export interface Heartbeat extends Addressed {
+export interface Heartbeat extends Addressed, WithLineage {
   readonly type: "heartbeat";
   /** min(matchIndex of the receiver, commitIndex). */
   readonly commitIndex: LogIndex;
@@ -158,7 +182,7 @@ export interface ReadIndexRequest extends Addressed {
   readonly readContext: number;
   readonly incarnation: number;
 }
-export interface ReadIndexReply extends Addressed {
+export interface ReadIndexReply extends Addressed, WithLineage {
   readonly type: "readIndexReply";
   readonly readContext: number;
   readonly incarnation: number;
@@ -185,7 +209,7 @@ export interface TimeoutNow extends Addressed {
   readonly committed: Committed;
 }
 /** One chunk of a backend snapshot. Chunks with equal sender, transferId and snapshot position form one snapshot. */
-export interface SnapshotChunk extends Addressed {
+export interface SnapshotChunk extends Addressed, WithLineage {
   readonly type: "snapshotChunk";
   readonly transferId: number;
   readonly snapshotIndex: LogIndex;
@@ -219,14 +243,14 @@ export interface HelloReply extends Addressed {
   readonly matchTerm: Term;
   /** The receiver has started before. */
   readonly hasServed: boolean;
-  /** The last incarnations in which the receiver was the sole voter of the sender's history. See recovery/sole-terms.ts. */
-  readonly soleIncarnations: readonly SoleIncarnation[];
   /** The sender leads its term. */
   readonly leads: boolean;
   /** Tells the receiver which members to ask: those that it knows may all be gone. */
   readonly applied: AppliedConfiguration;
   /** The registrations of the sender. The receiver may have lost its own. */
   readonly registrations: readonly Registration[];
+  /** Absent if the sender may have committed entries alone, or runs release 0.6.0. */
+  readonly log?: HeldLog | undefined;
 }
 /** A member that lost state asks the receiver to discard the votes and acknowledgements of its earlier incarnations. */
 export interface Register extends Addressed {
@@ -291,9 +315,5 @@ export type ImmediateMessage =
   | (VoteReply & { readonly granted: false })
   | DurableAcknowledgement;
 
-/** An incarnation of a sole voter that has proposed a command in its term. */
-export interface SoleIncarnation {
-  readonly incarnation: number;
-  /** The last entry of that term in this history; 0 while no later term has begun. */
-  readonly endIndex: LogIndex;
-}
+/** Messages with which a leader gives a follower entries, or lets it serve. */
+export type LeaderMessage = Append | Heartbeat | SnapshotChunk | ReadIndexReply;

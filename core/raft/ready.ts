@@ -4,7 +4,7 @@
  */
 import type { LogIndex, MemberId, Term } from "../ids.ts";
 import type { Configuration, Entry, HardState, ImmediateMessage, RaftMessage } from "./message.ts";
-import type { Divergence, Doubt, RecoveryStatus, StateLoss } from "./recovery/recovery-state.ts";
+import type { Divergence, Doubt, Obstacle, RecoveryStatus, StateLoss } from "./recovery/recovery-state.ts";
 
 export type Role = "follower" | "preCandidate" | "candidate" | "leader";
 
@@ -73,10 +73,10 @@ export interface RaftView {
   readonly recovery: RecoveryView | undefined;
   /** An incarnation of this member that began later, as others report; 0: none. See recovery/incarnations.ts. */
   readonly laterIncarnation: number;
-  /**
-   * Evidence that this member's history is not that of its cluster. The member must stop. See recovery/divergence.ts.
-   */
+  /** Evidence that this member's history is not that of its cluster. The member must stop. */
   readonly divergence: Divergence | undefined;
+  /** Why this member has no leader, if the log of another member is the reason. */
+  readonly obstacle: Obstacle | undefined;
   readonly commitIndex: LogIndex;
   /** First index in memory. Earlier entries are compacted. */
   readonly firstIndex: LogIndex;

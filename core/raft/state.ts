@@ -10,6 +10,7 @@ import { type LogIndex, type MemberId, noIndex, noTerm, type Term } from "../ids
 import type { Random } from "../ports.ts";
 import { ClusterConfiguration } from "./cluster-configuration.ts";
 import type { Leadership } from "./leadership.ts";
+import { newMark } from "./lineage.ts";
 import { RaftLog } from "./log.ts";
 import type {
   AppliedConfiguration,
@@ -19,6 +20,7 @@ import type {
   EntryList,
   HardState,
   ImmediateMessage,
+  Lineage,
   RaftMessage,
 } from "./message.ts";
 import { ProposalForwarding } from "./proposal-forwarding.ts";
@@ -26,7 +28,6 @@ import { promiseMsOf } from "./read-lease.ts";
 import type { ReadState, Role } from "./ready.ts";
 import { Recovery } from "./recovery/recovery.ts";
 import type { DiskEvidence, StateLoss } from "./recovery/recovery-state.ts";
-import type { SoleTerm } from "./recovery/sole-terms.ts";
 
 export interface RaftOptions {
   readonly id: MemberId;
@@ -41,7 +42,9 @@ export interface RaftOptions {
   readonly entries: EntryList;
   /** Entries up to here are not handed out again; snapshotIndex ≤ appliedIndex ≤ last entry. */
   readonly appliedIndex: LogIndex;
-  /** Generates election timeouts. */
+  /** Up to `appliedIndex`. Default: unknown. */
+  readonly lineage?: Lineage;
+  /** Generates election timeouts, and the marks of terms. */
   readonly random: Random;
   /** `checking`, unless the disk certainly holds everything that this member acknowledged. */
   readonly recoveryStatus: "normal" | "checking";
@@ -49,8 +52,6 @@ export interface RaftOptions {
   readonly stateLoss?: StateLoss | undefined;
   /** Default: `unknown`. */
   readonly disk?: DiskEvidence | undefined;
-  /** The last terms in which that member was the sole voter, according to the applied state. Default: none. */
-  readonly soleTermsOf?: (id: MemberId) => readonly SoleTerm[];
   /** Whether a client may have been told that this entry took effect. Default: every entry that is not empty. */
   readonly isWrite?: (entry: Entry) => boolean;
   /** Whether a member was ever removed, according to the applied state. */
@@ -139,6 +140,7 @@ export class RaftState {
       entries: options.entries,
       commitIndex: hardState.commitIndex,
       appliedIndex: options.appliedIndex,
+      lineage: options.lineage,
     });
     assert(
       this.log.lastTerm <= this.term,
@@ -151,7 +153,6 @@ export class RaftState {
       registrations: hardState.registrations,
       hasServed: options.hasServed,
       wasVoter: options.wasVoter,
-      soleTermsOf: options.soleTermsOf ?? (() => []),
       isWrite: options.isWrite ?? (({ kind }) => kind !== "empty"),
     });
     this.recovery.configure([]);
@@ -184,6 +185,11 @@ export class RaftState {
   learnCommitted({ index, term }: Committed): void {
     // A leader commits by counting acknowledgements, and its sums depend on that.
     if (this.leadership === undefined && this.log.termAt(index) === term) this.log.commitTo(index);
+  }
+
+  /** Returns the data of this member's first entry as the leader of its term. */
+  newMark(): Uint8Array {
+    return newMark(this.random.fork(`mark/${this.incarnation}/${this.term}`));
   }
 
   resetElectionTimer(): void {

@@ -6,14 +6,15 @@
 import { unreachable } from "../assert.ts";
 import { hexOf, type MemberId } from "../ids.ts";
 import type { RaftView, RecoveryView } from "../raft/ready.ts";
-import type { Divergence, Doubt, StateLoss } from "../raft/recovery/recovery-state.ts";
+import type { Divergence, Doubt, Obstacle, StateLoss } from "../raft/recovery/recovery-state.ts";
 import type { MemberRecord } from "../request.ts";
 import type { RollbackSign } from "./rollback.ts";
 
-/** States what was lost and what must happen next; undefined unless the member is recovering. */
+/** States why the member takes no part, and what must happen next; undefined if nothing keeps it from that. */
 export function recoveryStatusText(raft: RaftView, members: readonly MemberRecord[]): string | undefined {
-  const { recovery } = raft;
-  if (recovery === undefined || raft.recoveryStatus !== "recovering") return undefined;
+  const { recovery, obstacle } = raft;
+  if (recovery === undefined || raft.recoveryStatus !== "recovering")
+    return obstacle && obstacleText(obstacle, members);
   if (recovery.stateLoss === undefined) return doubtText(recovery, members);
   const loss = `this member lost state that it had acknowledged: ${stateLossTexts[recovery.stateLoss]}`;
   if (recovery.missing === 0)
@@ -30,6 +31,13 @@ export function recoveryStatusText(raft: RaftView, members: readonly MemberRecor
   return `${loss}; it does not count towards a quorum until ${missing} more of ${namesOf(silent, members)} have answered: start them, or remove this member with "etcdctl member remove ${hexOf(raft.id)}", move its data directory aside and add it again`;
 }
 
+function obstacleText(obstacle: Obstacle, members: readonly MemberRecord[]): string {
+  const other = nameOf(obstacle.from, members);
+  if (obstacle.type === "holder")
+    return `${other} has reported log entries that this member lacks, and they may be acknowledged writes. So this member helps to elect only a leader that has them: make sure that ${other} runs and reaches the other members. If it is gone for good, restart this member; writes that only ${other} holds are then lost`;
+  return `this member and ${other} have different histories: ${evidenceText(obstacle, members)}. They do not work together. Start all members and delete nothing: the history of a majority continues, and each other member stops and says how to read its writes`;
+}
+
 function doubtText(recovery: RecoveryView, members: readonly MemberRecord[]): string {
   const { doubt = "copied", missing, silent } = recovery;
   const reason = `${doubtTexts[doubt]}, so this member may lack writes that it had acknowledged; it does not count towards a quorum`;
@@ -40,7 +48,7 @@ function doubtText(recovery: RecoveryView, members: readonly MemberRecord[]): st
 }
 
 const doubtTexts: { readonly [Why in Doubt]: string } = {
-  copied: "the data directory is a copy",
+  copied: "the data directory is a copy or was rolled back",
   distrusted: "--distrust-data-dir is set",
 };
 
@@ -52,8 +60,8 @@ const trustFlags: { readonly [Why in Doubt]: string } = {
 /** States the evidence, the possible causes and the remedies. Each later start repeats this text. */
 export function divergenceText(divergence: Divergence, id: MemberId, members: readonly MemberRecord[]): string {
   const causes =
-    divergence.type === "entries"
-      ? "the other members have elected a leader that lacks committed entries; this happens when the disk of another member is rolled back unnoticed (--distrust-data-dir prevents that if the member then starts) or loses synced writes, when its machine is restored from a snapshot with memory (no flag prevents that), or when --force-new-cluster is used there"
+    divergence.type === "entries" || divergence.type === "twoLeaders"
+      ? "the other members have elected a leader without the entries of this one. This happens when one of them has lost what it had acknowledged while this member was away: its disk was rolled back or has lost synced writes, its machine was restored from a snapshot with memory, or it was started with --force-new-cluster"
       : "this happens when its disk is restored from a time before the others joined, or when it is restored from a snapshot while the old members run";
   return `this member's history is not its cluster's: ${evidenceText(divergence, members)}; ${causes}. This data directory may be the only one with some acknowledged writes, so keep it, and do not start this member on it again. To read those writes, run "faultline etcdutl snapshot restore DATA-DIR --skip-hash-check --apply-log --data-dir NEW-DIR --initial-cluster-token NEW-TOKEN", and start a member on NEW-DIR; it is a cluster of its own. If this member has a --wal-dir, first copy the directory "wal" from there into DATA-DIR/member. To replace this member, run "etcdctl member remove ${hexOf(id)}" on another member, move the data directory and any --wal-dir aside, and add the member again. If the others are no majority without it, follow "faultline runbook lost-quorum --print" on one of them`;
 }
@@ -70,8 +78,6 @@ export function rollbackText(
   const other = nameOf(from, members);
   const cause = "is restored from a snapshot with memory, which --distrust-data-dir does not cover";
   const end = `compare the members with "etcdctl endpoint hashkv --cluster". "faultline runbook old-machine-image --print" shows the safe way to restore. If no machine was restored, report this as a bug`;
-  if (sign === "secondLeader")
-    return `${other} leads in a term that already has another leader, so a member has forgotten its vote; this happens when its machine ${cause}. Acknowledged writes may be lost: keep a copy of each data directory, start this member again, and ${end}`;
   const replace = `remove it with "etcdctl member remove ${hexOf(to)}", move its data directory aside and add it again`;
   const [evidence, remedy] =
     sign === "lostOwnEntries"
@@ -96,7 +102,9 @@ function evidenceText(divergence: Divergence, members: readonly MemberRecord[]):
     case "loss":
       return `by its own list it is the only voter, but ${other} has shown that it lost state`;
     case "entries":
-      return `entry ${divergence.index} is committed here in term ${divergence.ownTerm}, but the leader ${other} lacks it`;
+      return `entry ${divergence.index} is committed here, but ${other} has another entry there`;
+    case "twoLeaders":
+      return `term ${divergence.term} has had one leader here, and another one for ${other}`;
     default:
       return unreachable(divergence);
   }

@@ -11,8 +11,8 @@ import { membersOf, votersOf } from "../raft/cluster-configuration.ts";
 import type { Heartbeat, RaftMessage } from "../raft/message.ts";
 import type { RaftView } from "../raft/ready.ts";
 
-/** What the sender of a message has revealed. With "secondLeader", any member may be the one that was set back. */
-export type RollbackSign = "lostAcknowledgement" | "lostOwnEntries" | "secondLeader";
+/** What the sender of a message has revealed. */
+export type RollbackSign = "lostAcknowledgement" | "lostOwnEntries";
 
 export class RollbackDetector {
   readonly #raft: RaftView;
@@ -41,7 +41,7 @@ export class RollbackDetector {
     const sign = this.#contradictionIn(message);
     if (sign === undefined) return undefined;
     const { id, configuration, recoveryStatus } = this.#raft;
-    // A sole voter may have a history of its own, which raft/recovery/divergence.ts handles.
+    // A sole voter may have a history of its own, which raft/recovery/sole-voter.ts handles.
     if (message.to !== id || recoveryStatus === "checking" || votersOf(configuration).every((voter) => voter === id))
       return undefined;
     // Raft ignores the replies of strangers, but follows a leader that has joined since the snapshot.
@@ -55,8 +55,6 @@ export class RollbackDetector {
       const isAhead = message.matchIndex > raft.lastIndex && message.term === raft.term && raft.role === "leader";
       return isAhead ? "lostOwnEntries" : undefined;
     }
-    if (message.type !== "append" && message.type !== "heartbeat" && message.type !== "snapshotChunk") return undefined;
-    if (message.term === raft.term && (raft.leaderId ?? message.from) !== message.from) return "secondLeader";
     return message.type === "heartbeat" && this.#exceedsAcknowledged(message) ? "lostAcknowledgement" : undefined;
   }
 

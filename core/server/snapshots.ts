@@ -48,7 +48,7 @@ interface Surroundings {
 }
 
 /** The part of the state machine that snapshots use. */
-interface AppliedState extends Pick<StateMachine, "appliedIndex" | "appliedTerm"> {
+interface AppliedState extends Pick<StateMachine, "appliedIndex" | "appliedTerm" | "lineage"> {
   readonly membership: { readonly configuration: Configuration };
 }
 
@@ -149,7 +149,7 @@ export class Snapshots {
 
   start(to: MemberId): void {
     this.#raft.snapshotBegan(to, this.#machine.appliedIndex);
-    for (const chunk of this.#out.start(to, this.#raft.term)) this.#outbox.send(chunk);
+    for (const chunk of this.#out.start(to, this.#raft.term)) this.#send(chunk);
   }
 
   /**
@@ -173,7 +173,7 @@ export class Snapshots {
       return;
     }
     if (!this.#raft.acceptSnapshotMessage(reply)) return;
-    for (const chunk of this.#out.handleReply(reply, this.#raft.term)) this.#outbox.send(chunk);
+    for (const chunk of this.#out.handleReply(reply, this.#raft.term)) this.#send(chunk);
   }
 
   /**
@@ -193,12 +193,16 @@ export class Snapshots {
 
   tick(delivering?: readonly MemberId[]): void {
     const { messages, aborted } = this.#out.tick(this.#raft.term, delivering, this.#isResponding);
-    for (const message of messages) this.#outbox.send(message);
+    for (const message of messages) this.#send(message);
     for (const to of aborted) this.#raft.snapshotAborted(to);
     for (const message of this.#repairs.tick(noTerm, delivering).messages) this.#outbox.send(message);
     this.#in.dropObsolete(this.#raft);
     this.#keptTicks += 1;
     if (this.#keptTicks >= releaseTimeouts * this.#config.electionTicks && !this.isInstalling) this.#dropEntries();
+  }
+
+  #send(chunk: SnapshotChunk): void {
+    this.#outbox.send(withFields(chunk, { lineage: this.#raft.lineage }));
   }
 
   // ---- receiving ---------------------------------------------------------------------------------------------
@@ -284,7 +288,7 @@ export class Snapshots {
   /** The backend is durable at the snapshot. The log can restart after it, and the leader can be told. */
   #finishInstall(install: InstalledSnapshot): void {
     const keepsTail = this.#raft.termAt(install.index) === install.term;
-    const installed = this.#raft.installSnapshot(install);
+    const installed = this.#raft.installSnapshot({ ...install, lineage: this.#machine.lineage });
     assert(installed, "a snapshot that was being installed is still ahead of the log", install.index);
     if (!keepsTail) this.#logWriter.restartBehind(install);
     this.#compactedAt = install.index;

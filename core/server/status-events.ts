@@ -56,7 +56,6 @@ export class StatusEvents {
   }
 
   reportRecoveryStatus(members: readonly MemberRecord[]): void {
-    if (this.#raft.recoveryStatus === "normal" && this.#recoveryText === undefined) return;
     const text = recoveryStatusText(this.#raft, members);
     if (text === this.#recoveryText) return;
     this.#recoveryText = text;

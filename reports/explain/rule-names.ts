@@ -17,7 +17,8 @@ const rulesByHarm: { readonly [harm: string]: string } = {
   "a member went back to older data": "serializable-back",
   "a client saw an older value after a newer one": "read-goes-back",
   "a read shows a write that has not happened": "seen-too-early serializable-future read-beyond-commit never-called",
-  "lost write": "lost-write set-lost acknowledged-entry-dropped lost-without-notice",
+  "lost write": "lost-write set-lost acknowledged-entry-dropped lost-without-notice lost-while-held",
+  "two members serve different histories": "two-histories",
   "a write was lost or misreported": "revision-claimed-twice claimed-twice version-claimed-twice",
   "a crash can lose an acknowledged write": `acknowledged-not-durable commit-not-durable stable-not-durable
     loss-not-durable registration-not-durable log-read-differs state-lost committed-entry-lost`,

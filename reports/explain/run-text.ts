@@ -52,9 +52,8 @@ export function linesOfRun(
       ...row(
         "limit",
         run.limit &&
-          `the run ended early, and ${run.blocked ? "was only blocked" : "may have lost a write or a vote"}: ${run.limit}`,
+          `the run reached a limit of recovery, and ${run.blocked ? "was only blocked" : "may have lost a write or a vote"}: ${run.limit}`,
       ),
-      ...row("undone", run.lossUndone && "a member got its lost state back, because no answer revealed the loss"),
       ...row("known", verdict === "holds" && run.known),
       ...row("tried", schedulesText(run)),
       ...row("expected", expectationText(run)),

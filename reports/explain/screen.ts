@@ -81,7 +81,6 @@ export type Label =
   | "test"
   | "tested"
   | "tried"
-  | "undone"
   | "unknown"
   | "untested"
   | "verified"

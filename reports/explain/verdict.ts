@@ -91,7 +91,6 @@ export function jsonOfRun(
     ...(run.varied === undefined ? {} : { varied: run.varied }),
     ...(run.limit === undefined ? {} : { limit: run.limit }),
     ...(run.blocked ? { blocked: run.blocked } : {}),
-    ...(run.lossUndone ? { lossUndone: run.lossUndone } : {}),
     ...(run.known === undefined ? {} : { known: run.known }),
     ...(run.schedules === undefined ? {} : { schedules: run.schedules }),
     ...(run.causes && {

@@ -8,7 +8,7 @@ import { verdictBadge } from "../diagram/picture.ts";
 import { callsOfRuns } from "../explain/account-text.ts";
 import { failureNamesOf, type JudgedCampaign, tallyText } from "../explain/campaign/campaign.ts";
 import type { ListedRun } from "../explain/campaign/causes.ts";
-import { type Coverage, limitsText, lossUndoneText, mixText, rarestFirst } from "../explain/campaign/coverage.ts";
+import { type Coverage, limitsText, mixText, rarestFirst } from "../explain/campaign/coverage.ts";
 import { type RunTotals, runsIn } from "../explain/campaign/totals.ts";
 import { shownChecksOf } from "../explain/check-names.ts";
 import { hasRecord } from "../explain/drill-record.ts";
@@ -130,7 +130,7 @@ function scenarioTable(rows: readonly OverviewRow[], unlisted: readonly RunTotal
 }
 
 function coverageSection(coverage: Coverage): string {
-  const { points, lossUndoneRuns = 0 } = coverage;
+  const { points } = coverage;
   if (points.length === 0) return "";
   const columns = { runs: "number", point: "name", meaning: "text" } as const;
   const rows = rarestFirst(coverage).map(({ runs, name, meaning }) => [countText(runs), name, meaning].map(escapeHtml));
@@ -146,7 +146,6 @@ function coverageSection(coverage: Coverage): string {
     limits.length === 0
       ? ""
       : `<details><summary>${limitsText(coverage)}</summary>${htmlTable({ runs: "number", effect: "text", limit: "text" }, limits)}</details>`,
-    lossUndoneRuns === 0 ? "" : `<p>${lossUndoneText(lossUndoneRuns)}.</p>`,
   ].join("\n");
 }
 

@@ -17,7 +17,6 @@ export class CoverageCounter {
   readonly #assertions = new Map<string, number>();
   readonly #files = new Map<string, string>();
   readonly #hasPoints: boolean;
-  #lossUndoneRuns = 0;
 
   /** @param hasPoints false if the members are not Faultline's core */
   constructor(scenarios: readonly Scenario[], hasPoints = true) {
@@ -29,7 +28,7 @@ export class CoverageCounter {
     const scopes = this.#scopes.filter(({ runs }) => runs > 0);
     const limits = [...this.#limits.values()];
     const files = this.#files.size > 0 && { files: Object.fromEntries(this.#files) };
-    const counts = { ...files, scopes, limits, lossUndoneRuns: this.#lossUndoneRuns };
+    const counts = { ...files, scopes, limits };
     const asserted = [...this.#assertions].map(([name, runs]) => ({
       name,
       meaning: assertionMeaning,
@@ -57,7 +56,6 @@ export class CoverageCounter {
       const runs = (this.#limits.get(limit)?.runs ?? 0) + 1;
       this.#limits.set(limit, { name: limit, runs, ...(result.blocked && { blocked: true }) });
     }
-    if (result.lossUndone) this.#lossUndoneRuns += 1;
     for (const number of points) {
       const point = this.#points[number];
       if (point !== undefined) point.runs += 1;

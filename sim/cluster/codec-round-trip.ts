@@ -2,14 +2,20 @@
  * Encodes and decodes a peer message, as real members do with every message. The simulator does this with some
  * messages, so that it detects fields which the encoding omits.
  */
-import { ByteSlab, decodePeerMessage, encodePeerMessage, type PeerMessage } from "../../core/index.ts";
+import {
+  ByteSlab,
+  decodePeerMessage,
+  encodePeerMessage,
+  type PeerMessage,
+  peerCodecVersion,
+} from "../../core/index.ts";
 import { firstDifference } from "../../scenarios/model/first-difference.ts";
 
 const slab = new ByteSlab();
 
 /** Encodes and decodes a message as real members do. */
 export const roundTrip = (message: PeerMessage): PeerMessage | { readonly malformed: string } =>
-  decodePeerMessage(encodePeerMessage(message, slab), slab);
+  decodePeerMessage(encodePeerMessage(message, peerCodecVersion, slab), slab);
 
 /** A type counts as rare up to this many messages in a run. */
 const rareMessagesMax = 24;

@@ -13,7 +13,7 @@ export function fail(rule: string, member: Named, text: string): never {
   throw new RuleError(rule, `${member.name} ${text}`, member.name);
 }
 
-/** The run has reached a documented limit of recovery, so no rule applies to the rest of it. */
+/** The run has reached a documented limit of recovery, so only the rules of the ledger apply to the rest of it. */
 export class LimitReached extends Error {}
 
 /** A limit at which the cluster makes no progress. All steps were checked, and some disk holds every committed entry. */

@@ -41,15 +41,22 @@ export const raftScope: SmallScope<RaftSetup, RaftStep> = {
 class RaftWorld implements StepWorld<RaftStep> {
   readonly #cluster: RaftCluster;
   readonly #disks: DiskFaults;
-  limit: string | undefined;
-  isBlocked = false;
-  lossUndone = false;
+  #hasEnded = false;
+  #isLimitTraced = false;
 
   constructor(options: WorldStart<RaftSetup>) {
     this.#cluster = new RaftCluster(options);
     this.#disks = new DiskFaults(this.#cluster);
   }
 
+  /** A loss that no member has noticed counts only if it has cost a write. */
+  get limit(): string | undefined {
+    const { limit, ledger } = this.#cluster.history;
+    return limit instanceof UndetectedLoss && !ledger.hasLostWrite ? undefined : limit?.message;
+  }
+  get isBlocked(): boolean {
+    return this.#cluster.history.limit instanceof Blocked;
+  }
   get events(): number {
     return this.#cluster.events;
   }
@@ -63,41 +70,35 @@ class RaftWorld implements StepWorld<RaftStep> {
   }
 
   generateSteps(random: Random): Iterable<RaftStep> {
-    return generateSteps(this.#cluster, random, () => this.limit !== undefined);
+    return generateSteps(this.#cluster, random, () => this.#hasEnded);
   }
 
   perform(step: RaftStep): void {
-    try {
-      if (this.limit === undefined) performStep(this.#cluster, this.#disks, step);
-    } catch (error) {
-      this.#handleLimit(error);
-    }
+    this.#run(() => performStep(this.#cluster, this.#disks, step));
   }
 
   finish(): void {
-    try {
-      if (this.limit === undefined) runFinalCheck(this.#cluster);
-    } catch (error) {
-      this.#handleLimit(error);
-      // The check begins again if a loss was undone.
-      this.finish();
-    }
+    this.#run(() => runFinalCheck(this.#cluster));
   }
 
   snapshots(): readonly MemberSnapshot[] {
     return this.#cluster.members.filter(({ incarnations }) => incarnations.length > 0).map(snapshotOf);
   }
 
-  #handleLimit(error: unknown): void {
-    if (!(error instanceof LimitReached)) throw error;
-    if (error instanceof UndetectedLoss && this.#disks.undoLoss(error.member)) {
-      this.#cluster.tracer?.line(`the loss is undone: ${error.message}`);
-      this.lossUndone = true;
-      return;
+  /** A limit that interrupts the work ends the run. The others only end the rules that assume one history. */
+  #run(work: () => void): void {
+    if (this.#hasEnded) return;
+    const { history, tracer } = this.#cluster;
+    try {
+      work();
+    } catch (error) {
+      if (!(error instanceof LimitReached)) throw error;
+      history.limit ??= error;
+      this.#hasEnded = true;
     }
-    this.#cluster.tracer?.line(`the run ends at a limit of recovery: ${error.message}`);
-    this.limit = error.message;
-    this.isBlocked = error instanceof Blocked;
+    if (history.limit === undefined || this.#isLimitTraced) return;
+    this.#isLimitTraced = true;
+    tracer?.line(`the run has reached a limit of recovery: ${history.limit.message}`);
   }
 }
 

@@ -19,8 +19,6 @@ export interface StepRun<Setup = unknown, Step = unknown> {
   readonly limit: string | undefined;
   /** See {@link StepWorld.isBlocked}. */
   readonly isBlocked: boolean;
-  /** See {@link StepWorld.lossUndone}. */
-  readonly lossUndone: boolean;
   readonly broken: BrokenRule | undefined;
 }
 
@@ -90,7 +88,6 @@ function run<Setup, Step>(
     digest: (world?.digest ?? 0) >>> 0,
     limit: world?.limit,
     isBlocked: world?.isBlocked ?? false,
-    lossUndone: world?.lossUndone ?? false,
     broken,
   };
 }

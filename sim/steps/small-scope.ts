@@ -47,8 +47,6 @@ export interface StepWorld<Step> {
   readonly limit?: string | undefined;
   /** At that limit the cluster only makes no progress. At any other, it may have lost a write or a vote. */
   readonly isBlocked?: boolean;
-  /** Set when the world has given lost state back to a member, because no other member could reveal the loss. */
-  readonly lossUndone?: boolean;
   /** The role and progress of each member, as one line. */
   readonly beliefs: string;
   /**

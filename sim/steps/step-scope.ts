@@ -65,7 +65,7 @@ function resultOf(
     "steps" in given
       ? runSteps(small, given, { onStep })
       : runSeed(small, given.seed, { variations: given.variations, onStep });
-  const { plan, events, digest, limit, isBlocked, lossUndone, broken } = first;
+  const { plan, events, digest, limit, isBlocked, broken } = first;
   const checks = [resultOfRule("rules", broken, events, "no rule was broken")];
   if (verify) checks.push(resultOfRule("repeatable", differenceOf(small, first), events, "two runs of the plan agree"));
   return {
@@ -83,7 +83,6 @@ function resultOf(
     operations: plan.steps.length,
     ...(limit === undefined ? {} : { limit }),
     ...(isBlocked ? { blocked: true } : {}),
-    ...(lossUndone ? { lossUndone } : {}),
   };
 }
 

@@ -236,33 +236,6 @@ describe("membership", () => {
     expect(member.machine.membership.records).toHaveLength(1);
   });
 
-  test("the last terms of a sole voter are stored with their incarnations, and no others", () => {
-    const backend = new SimBackend();
-    const membership = new Membership(backend);
-    const [voter, learner] = [memberIdOf(1n), memberIdOf(2n)];
-    membership.bootstrap([memberRecord(voter), memberRecord(learner, { isLearner: true })]);
-    const note = (origin: typeof voter, term: number, incarnation: number) =>
-      membership.noteProposal({ origin, incarnation, sequence: 0 }, termOf(term));
-    for (let term = 1; term <= 20; term++) {
-      note(voter, term, 100 + term);
-      membership.noteEndOfTerm({ term: termOf(term), index: indexOf(10 * term) });
-    }
-    note(voter, 20, 7);
-    note(learner, 21, 8);
-    note(voter, 21, 0);
-    membership.apply({ type: "memberPromote", memberId: learner });
-    note(voter, 22, 9);
-    membership.publish(voter, { name: "renamed", clientUrls: [] });
-    const reopened = new Membership(backend);
-    reopened.reload();
-    const expected = Array.from({ length: 16 }, (_none, at) => ({
-      term: 5 + at,
-      incarnation: 105 + at,
-      endIndex: 50 + 10 * at,
-    }));
-    expect([reopened.soleTermsOf(voter), reopened.soleTermsOf(learner)]).toEqual([expected, []]);
-  });
-
   test("ids above 2^53 are kept as plain JSON numbers, and records are in id order", () => {
     const backend = new SimBackend();
     const records = [memberRecord(0x8e9e05c52164694dn, { isLearner: true, name: 'q"' }), memberRecord(0x10n)];

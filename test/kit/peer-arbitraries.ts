@@ -33,6 +33,12 @@ const registrations: fc.Arbitrary<readonly Registration[]> = ids.chain((some) =>
   fc.tuple(...some.map((id) => count.map((incarnation) => ({ memberId: id, incarnation })))),
 );
 const committed = fc.record({ index, term });
+const starts = fc
+  .array(fc.record({ step: fc.integer({ min: 1, max: 300 }), mark: count }), { minLength: 1, maxLength: 4 })
+  .map((some) =>
+    some.map(({ step, mark }, at) => ({ term: termOf(300 * at + step), index: indexOf(900 * at + 2 * step), mark })),
+  );
+const lineage = fc.option(starts, { nil: undefined });
 const kind = <Kind extends string>(type: Kind): fc.Arbitrary<Kind> => fc.constant(type);
 const maybeSigned = fc.option(signed, { nil: undefined });
 
@@ -40,9 +46,16 @@ const maybeSigned = fc.option(signed, { nil: undefined });
 export const arbitraries: {
   readonly [Kind in PeerMessage["type"]]: fc.Arbitrary<Extract<PeerMessage, { type: Kind }>>;
 } = {
-  preVote: fc.record({ type: kind("preVote"), ...addressed, lastIndex: index, lastTerm: term }),
+  preVote: fc.record({ type: kind("preVote"), ...addressed, lastIndex: index, lastTerm: term, lineage }),
   preVoteReply: fc.record({ type: kind("preVoteReply"), ...addressed, granted: fc.boolean(), committed }),
-  vote: fc.record({ type: kind("vote"), ...addressed, lastIndex: index, lastTerm: term, transfer: fc.boolean() }),
+  vote: fc.record({
+    type: kind("vote"),
+    ...addressed,
+    lastIndex: index,
+    lastTerm: term,
+    transfer: fc.boolean(),
+    lineage,
+  }),
   voteReply: fc.record({
     type: kind("voteReply"),
     ...addressed,
@@ -62,6 +75,7 @@ export const arbitraries: {
       beyond: fc.nat(5),
       commitIndex: index,
       toIncarnation: count,
+      lineage,
     })
     .map(({ steps, prevIndex, prevTerm, beyond, ...rest }) => {
       let last = prevTerm;
@@ -97,6 +111,7 @@ export const arbitraries: {
     ...addressed,
     commitIndex: index,
     toIncarnation: count,
+    lineage,
     readRound: count,
     knownMatch: fc.option(fc.record({ memberId, index, term }), { nil: undefined }),
   }),
@@ -114,6 +129,7 @@ export const arbitraries: {
     readContext: count,
     incarnation: count,
     readIndex: index,
+    lineage,
   }),
   propose: fc.record({
     type: kind("propose"),
@@ -148,6 +164,7 @@ export const arbitraries: {
     configuration,
     chunk: count,
     last: fc.boolean(),
+    lineage,
     bytes,
   }),
   snapshotChunkReply: fc.record({
@@ -165,9 +182,10 @@ export const arbitraries: {
     matchIndex: index,
     matchTerm: term,
     hasServed: fc.boolean(),
-    soleIncarnations: fc.array(fc.record({ incarnation: count, endIndex: index }, { noNullPrototype: true }), {
-      maxLength: 16,
-    }),
+    log: fc.option(
+      fc.record({ lineage: starts, lastIndex: index, lastTerm: term, commitIndex: index, canLead: fc.boolean() }),
+      { nil: undefined },
+    ),
     leads: fc.boolean(),
     applied: fc.record({ index, configuration }),
     registrations,

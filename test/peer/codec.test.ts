@@ -106,9 +106,18 @@ describe("peer messages as bytes", () => {
     }
   });
 
+  it("version 9 has the bytes of release 0.6.0", () => {
+    const addressed = { from: memberIdOf(1n), to: memberIdOf(2n), term: termOf(3) };
+    const vote = { type: "preVote", ...addressed, lastIndex: indexOf(7), lastTerm: termOf(2) } as const;
+    const lineage = [{ term: termOf(2), index: indexOf(5), mark: 99 }];
+    const released = Uint8Array.fromHex("090000000000000000010000000000000002030702546d7c64");
+    expect(encodePeerMessage({ ...vote, lineage }, 9)).toEqual(released);
+    expect(decodePeerMessage(released)).toEqual(vote);
+  });
+
   it("the error names an unsupported format version and an unknown kind", () => {
-    expect(decodePeerMessage(Uint8Array.of(10, 0))).toEqual({
-      malformed: "peer message has format version 10, expected 9",
+    expect(decodePeerMessage(Uint8Array.of(11, 0))).toEqual({
+      malformed: "peer message has format version 11, expected 10",
     });
     expect(decodePeerMessage(sealed(peerCodecVersion, 200))).toEqual({
       malformed: "peer message has unknown kind 200",

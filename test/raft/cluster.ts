@@ -20,12 +20,12 @@ import type { Random } from "../../core/ports.ts";
 import { votersOf } from "../../core/raft/cluster-configuration.ts";
 import { describeConfiguration, describeEntry } from "../../core/raft/describe.ts";
 import { blankHardState } from "../../core/raft/hard-state.ts";
-import type { Configuration, Entry, HardState, RaftMessage, SnapshotChunk } from "../../core/raft/message.ts";
+import { lineageEndingIn, withTerm } from "../../core/raft/lineage.ts";
+import type { Configuration, Entry, HardState, Lineage, RaftMessage, SnapshotChunk } from "../../core/raft/message.ts";
 import { Raft } from "../../core/raft/raft.ts";
 import type { Ready } from "../../core/raft/ready.ts";
 import { type HistoryRecord, refusalOfStart } from "../../core/raft/recovery/history-record.ts";
 import type { DiskEvidence } from "../../core/raft/recovery/recovery-state.ts";
-import { type SoleTerm, withEndOfTerm, withSoleTerm } from "../../core/raft/recovery/sole-terms.ts";
 import { divergenceText } from "../../core/server/recovery-status.ts";
 
 /** What survives a crash. */
@@ -85,6 +85,12 @@ function readConfiguration(data: Uint8Array): Configuration {
   return { voters: ids(texts.voters), outgoing: ids(texts.outgoing), learners: ids(texts.learners) };
 }
 
+const lineageOf = (applied: readonly Entry[]): Lineage =>
+  applied.reduce(
+    (lineage, entry) => (lineage.at(-1)?.term === entry.term ? lineage : withTerm(lineage, entry)),
+    lineageEndingIn([], { index: noIndex, term: noTerm }),
+  );
+
 export interface ClusterOptions {
   readonly configuration: Configuration;
   /** Members that are in no configuration yet. */
@@ -109,8 +115,6 @@ export class Cluster {
   private readonly config: MemberConfig;
   /** State machine contents of sent snapshots, by transfer. */
   private readonly snapshots: (readonly Entry[])[] = [];
-  /** The incarnation of the leader that appended each entry, by its description. A real command contains it. */
-  private readonly proposers = new Map<string, number>();
 
   constructor(options: ClusterOptions) {
     this.options = options;
@@ -217,6 +221,7 @@ export class Cluster {
       chunk: 0,
       last: true,
       bytes: emptyBytes,
+      lineage: from.raft.lineage,
     });
   }
 
@@ -236,8 +241,8 @@ export class Cluster {
       if (!raft.acceptSnapshotMessage(chunk)) return;
       const { snapshotIndex: index, snapshotTerm: term, configuration } = chunk;
       const keepsTail = raft.termAt(index) === term;
-      if (!raft.installSnapshot({ index, term, configuration })) return;
       const state = this.snapshots[chunk.transferId - 1] as readonly Entry[];
+      if (!raft.installSnapshot({ index, term, configuration, lineage: lineageOf(state) })) return;
       node.applied = state.slice();
       this.say(node, `installs a snapshot up to ${index}${keepsTail ? " and keeps the tail" : ""}`);
       const { hardState } = raft;
@@ -263,8 +268,6 @@ export class Cluster {
   private carryOutReady(node: Node, ready: Ready): void {
     this.inFlight.push(...ready.messages);
     const { hardState, entries } = ready;
-    for (const text of entries.map((entry) => describeEntry(entry)))
-      if (!this.proposers.has(text)) this.proposers.set(text, node.incarnation);
     if (hardState !== undefined || entries.length > 0) {
       assert(ready.mustSync || entries.length === 0, "entries are synced");
       this.write(node, { type: "log", hardState, entries, messages: [...ready.messagesAfterPersist] });
@@ -304,21 +307,6 @@ export class Cluster {
     const changes = this.node(by).applied.filter((entry) => entry.kind === "configuration");
     const lists = [this.options.configuration, ...changes.map((entry) => readConfiguration(entry.data))];
     return lists.some((list) => votersOf(list).includes(id));
-  }
-
-  /** The terms in which that member was the sole voter, according to the entries that `by` has applied. */
-  private soleTerms(by: MemberId, id: MemberId): readonly SoleTerm[] {
-    let { configuration } = this.options;
-    let terms: readonly SoleTerm[] = [];
-    let previous: Entry | undefined;
-    for (const entry of this.node(by).applied) {
-      if (previous !== undefined && previous.term !== entry.term) terms = withEndOfTerm(terms, previous);
-      previous = entry;
-      if (entry.kind === "configuration") configuration = readConfiguration(entry.data);
-      if (entry.kind !== "command" || votersOf(configuration).some((voter) => voter !== id)) continue;
-      terms = withSoleTerm(terms, { term: entry.term, incarnation: this.proposers.get(describeEntry(entry)) ?? 0 });
-    }
-    return terms;
   }
 
   private write(node: Node, write: Write): void {
@@ -383,7 +371,7 @@ export class Cluster {
       incarnation: node.incarnation,
       recoveryStatus: this.options.asksOthers ? "checking" : "normal",
       disk: node.evidence,
-      soleTermsOf: (id) => this.soleTerms(node.id, id),
+      lineage: lineageOf(disk.state),
       hasServed: () => false,
       wasVoter: (id) => this.votedBefore(node.id, id),
       ...(this.options.leavesJoint === true

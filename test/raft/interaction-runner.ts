@@ -12,6 +12,7 @@
  *   deliver [1 2] [type=(append)] [drop=(2,3)] [reverse]
  *                          delivers the messages in flight of these senders, and loses those to the members in `drop`
  *   run                    delivers until nothing is in flight
+ *   wait [1 2] ticks=5     ticks all members or these, and delivers after each tick; prints no messages
  *   isolate 1 / heal       loses all messages from and to it / ends this
  *   cut from=(1) to=(2,3)  loses messages in this direction only
  *   lose [1] [type=] [to=] loses messages in flight
@@ -24,6 +25,7 @@
  *   disk 1 as=old          copies a disk;  restore 1 as=old: stops the member and replaces its disk with the copy
  *   status / log 1 / progress 1       roles; entries of a log; what a leader knows of the others
  */
+import { crc32 } from "node:zlib";
 import { utf8Encode } from "../../core/bytes/bytes.ts";
 import { defaultMemberConfig, type MemberConfig } from "../../core/config.ts";
 import { hexOf, indexOf, type MemberId, termOf } from "../../core/ids.ts";
@@ -37,15 +39,12 @@ import type { Command } from "../kit/datadriven.ts";
 import { Cluster, configurationData, type Disk, type Node } from "./cluster.ts";
 import { asId, forged, givenEntry, numberOf, optionId } from "./forge.ts";
 
-/** Member k always waits E + (k − 1) ticks. */
-const fixedRandom = (id: MemberId): Random => {
-  const random: Random = {
-    nextUint32: () => 0,
-    below: (bound) => Math.min(bound - 1, Number(id) - 1),
-    fork: () => random,
-  };
-  return random;
-};
+/** Member k always waits E + (k − 1) ticks. The marks of its terms differ by member and by incarnation. */
+const fixedRandom = (id: MemberId, name = ""): Random => ({
+  nextUint32: () => crc32(`${id}/${name}`),
+  below: (bound) => Math.min(bound - 1, Number(id) - 1),
+  fork: (forked) => fixedRandom(id, forked),
+});
 
 export class InteractionRunner {
   private cluster = new Cluster({
@@ -65,6 +64,17 @@ export class InteractionRunner {
     const { events } = this.cluster;
     this.cluster.events = [];
     return [...lines, ...events];
+  }
+
+  private wait(command: Command): readonly string[] {
+    const { cluster } = this;
+    const nodes = command.words.length === 0 ? cluster.nodes : command.words.map((word) => cluster.node(asId(word)));
+    const lines: string[] = [];
+    for (let tick = 0; tick < numberOf(command, "ticks", 1); tick++) {
+      for (const node of nodes) cluster.act(node, (raft) => raft.tick());
+      lines.push(...cluster.events.splice(0), ...this.run().filter((line) => !line.includes("→")));
+    }
+    return lines.map((line) => line.trim());
   }
 
   private perform(command: Command): readonly string[] {
@@ -134,6 +144,8 @@ export class InteractionRunner {
         return this.deliver(command);
       case "run":
         return this.run();
+      case "wait":
+        return this.wait(command);
       case "isolate":
         this.isolated.push(asId(command.words[0] as string));
         return [];

@@ -110,11 +110,19 @@ describe("accepted messages", () => {
     expect([raft.term, raft.hasReady()]).toEqual([0, false]);
   });
 
-  test("a follower and a leader stop when they see a second leader of their term", () => {
+  test("a follower and a leader take nothing from a second leader of their term", () => {
     const follower = raftOf({});
     follower.step(heartbeat(2, 3));
-    expect(() => follower.step(heartbeat(3, 3))).toThrow("two leaders in one term");
-    expect(() => leaderOf().step(heartbeat(2, 1))).toThrow("two leaders in one term");
+    const leader = leaderOf();
+    for (const raft of [follower, leader]) raft.takeReady();
+    follower.step(heartbeat(3, 3));
+    leader.step(heartbeat(2, 1));
+    expect([follower.leaderId, follower.hasReady(), leader.role, leader.hasReady()]).toEqual([
+      2n,
+      false,
+      "leader",
+      false,
+    ]);
   });
 });
 

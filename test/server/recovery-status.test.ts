@@ -2,7 +2,7 @@
  * Texts for operators about members with lost state. They depend on what the operator must do.
  */
 import { expect, test } from "vitest";
-import { indexOf, memberIdOf, termOf } from "../../core/ids.ts";
+import { memberIdOf, termOf } from "../../core/ids.ts";
 import type { RaftView, RecoveryView } from "../../core/raft/ready.ts";
 import { divergenceText, recoveryStatusText } from "../../core/server/recovery-status.ts";
 
@@ -44,7 +44,7 @@ test("if too few members can ever answer, the text names the remedy and the othe
 test("a member in doubt names its reason, the members it waits for, and the flag that ends the wait", () => {
   const waiting = { missing: 1, silent: [memberIdOf(0xbn)] };
   expect(told({ doubt: "copied", ...waiting })).toMatch(
-    /^the data directory is a copy, .* until it has heard from m2 \(b\): start them\. .* --trust-data-dir once/,
+    /^the data directory is a copy or was rolled back, .* until it has heard from m2 \(b\): start them\. .* --trust-data-dir once/,
   );
   expect(told({ doubt: "distrusted", ...waiting })).toMatch(/^--distrust-data-dir is set, /);
 });
@@ -58,10 +58,21 @@ test("a known loss next to a member in doubt does not advise a new cluster", () 
 
 test("a member whose committed entries the others have lost does not blame its own disk", () => {
   const from = memberIdOf(0xbn);
-  expect(divergenceText({ type: "entries", from, index: indexOf(7), ownTerm: termOf(1) }, id, members)).toMatch(
-    /the disk of another member is rolled back .* may be the only one with some acknowledged writes/,
+  expect(divergenceText({ type: "entries", from, index: 7 }, id, members)).toMatch(
+    /one of them has lost what it had acknowledged .* its disk was rolled back .* may be the only one with some acknowledged writes/,
   );
   expect(divergenceText({ type: "loss", from }, id, members)).toMatch(
     /its disk is restored from a time before the others.* --apply-log .* has a --wal-dir, first copy .* no majority .* lost-quorum/,
+  );
+});
+
+test("a member without a leader names the member whose log is the reason", () => {
+  const from = memberIdOf(0xbn);
+  const textOf = (obstacle: RaftView["obstacle"]) =>
+    recoveryStatusText({ id, recoveryStatus: "normal", obstacle } as RaftView, members);
+  expect(textOf(undefined)).toBeUndefined();
+  expect(textOf({ type: "holder", from })).toMatch(/^m2 \(b\) has reported log entries .* gone for good, restart/);
+  expect(textOf({ type: "twoLeaders", from, term: termOf(3) })).toMatch(
+    /^this member and m2 \(b\) have different histories: term 3 .* delete nothing/,
   );
 });

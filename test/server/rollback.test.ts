@@ -75,23 +75,6 @@ test("a restored member does not apply entries that a later leader has replaced"
   expect([stops, running.appliedIndex]).toEqual([[stopOf(restored, "had acknowledged")], appliedIndex]);
 });
 
-test("a member that meets the second leader of a term names the forgotten vote", () => {
-  const { cluster, stops } = withSnapshot();
-  const { leader, follower, other } = rolesOf(cluster);
-  const { id: from, term, commitIndex } = other.running.raft;
-  const heartbeat = {
-    type: "heartbeat",
-    from,
-    term,
-    commitIndex,
-    toIncarnation: 0,
-    readRound: 0,
-    knownMatch: undefined,
-  } as const;
-  for (const each of [leader, follower]) cluster.receive(each, { ...heartbeat, to: each.running.raft.id });
-  expect(stops).toEqual([leader, follower].map((each) => stopOf(each, "forgotten its vote.*snapshot with memory")));
-});
-
 test.each([
   ["continues loses a write despite distrustDisk, and its holder names that cause", false],
   ["is killed before it is connected loses nothing", true],
@@ -107,7 +90,7 @@ test.each([
   leader.isCutOff = false;
   cluster.pass(5_000);
   expect(pairs(cluster.call(restored, rangeOf("k")))).toEqual([isKilled ? "k=new" : "k=old"]);
-  expect(stops).toEqual(isKilled ? [] : [stopOf(leader, "snapshot with memory \\(no flag prevents that\\)")]);
+  expect(stops).toEqual(isKilled ? [] : [stopOf(leader, "restored from a snapshot with memory")]);
 });
 
 const actions = {

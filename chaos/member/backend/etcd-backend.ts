@@ -9,8 +9,8 @@ import {
   buckets,
   type Configuration,
   crc32c,
-  installedAtName,
   logPlaceKeys,
+  ownMetaKeys,
   utf8Encode,
 } from "../../../core/index.ts";
 import { snapshotVersion } from "../version.ts";
@@ -61,7 +61,7 @@ export async function writeEtcdFile(
     const added = addedEntries(bucket, configuration);
     const copy = (key: Uint8Array, value: Uint8Array): void => {
       const text = bucket === "meta" || bucket === "cluster" ? Buffer.from(key).toString() : "";
-      if (bucket === "meta" && text === installedAtName) return;
+      if (bucket === "meta" && ownMetaKeys.includes(text)) return;
       // A restored cluster decides its version again. A member refuses to start below the stored one.
       if (bucket === "cluster" && (text === "clusterVersion" || text.startsWith("memberVersion/"))) return;
       for (let first = added[0]; first !== undefined && first.key <= text; first = added[0]) {

@@ -114,7 +114,7 @@ async function fetchBackend(start: RepairStart, identity: StoredIdentity, member
         new BackendError(`${damage.finding}; member ${hexOf(by)} says that this member was removed from the cluster`),
       ),
     onLink: (id, isConnected) => isConnected && repair.noteMember(id),
-    encode: (message) => encodePeerMessage(message, undefined, checksum),
+    encode: (message, version) => encodePeerMessage(message, version, undefined, checksum),
     decode: (bytes) => decodePeerMessage(bytes, undefined, checksum),
     problemOf: () => undefined,
     onMessage: (message) => advance(() => repair.receive(message)),

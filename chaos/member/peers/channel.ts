@@ -7,15 +7,17 @@
  * other addresses works in the same way.
  */
 import type { Socket } from "node:net";
+import { type PeerCodecVersion, peerCodecVersion } from "../../../core/index.ts";
 import { addressOf } from "../flags/urls.ts";
 import { PeerConnection } from "./connection.ts";
 import type { Connect } from "./dial.ts";
 import { dialError } from "./health.ts";
 import { SendQueue } from "./send-queue.ts";
+import { otherGreeting } from "./stream.ts";
 
 export interface ChannelOptions {
   readonly connect: Connect;
-  readonly greeting: Uint8Array;
+  readonly greeting: (version: PeerCodecVersion) => Uint8Array;
   readonly queuedBytesMax: number;
   /** Closes the connection if the other member reads nothing for this long although data is waiting. */
   readonly writeTimeoutMs: number;
@@ -65,12 +67,19 @@ export class PeerChannel {
   #retryTimer: NodeJS.Timeout | undefined;
   #retryMs = retryMinMs;
   #attempts = 0;
+  /** For the next attempt only, so that the first connection to an upgraded member has the present version. */
+  #nextVersion: PeerCodecVersion = peerCodecVersion;
   #answerTimeoutMs = answerTimeoutMinMs;
 
   constructor(addresses: readonly string[], options: ChannelOptions) {
     this.#addresses = addresses;
     this.#options = options;
     this.#queue = new SendQueue(options.queuedBytesMax);
+  }
+
+  /** The version of the messages on the connection; undefined if there is none. */
+  get version(): PeerCodecVersion | undefined {
+    return this.#current?.version;
   }
 
   get isOpen(): boolean {
@@ -173,7 +182,9 @@ export class PeerChannel {
     if (this.#state !== "started" || this.#dialling !== undefined) return;
     clearTimeout(this.#retryTimer);
     const { connect, onFailure } = this.#options;
-    const address = this.#addresses[this.#attempts++ % this.#addresses.length] ?? "";
+    const address = this.#addresses.at(this.#attempts++ % this.#addresses.length) ?? "";
+    const version = this.#nextVersion;
+    this.#nextVersion = peerCodecVersion;
     const { socket, ready, explain } = connect(address);
     this.#dialling = socket;
     const place = addressOf(address);
@@ -183,7 +194,7 @@ export class PeerChannel {
     }, dialTimeoutMs);
     socket.once(ready, () => {
       clearTimeout(timer);
-      this.#established(socket);
+      this.#established(socket, version);
     });
     socket.on("error", (error) => {
       const text = explain(error);
@@ -204,21 +215,32 @@ export class PeerChannel {
     socket?.destroy();
   }
 
-  #established(socket: Socket): void {
+  #established(socket: Socket, version: PeerCodecVersion): void {
     const { greeting, onFailure } = this.#options;
-    const connection: PeerConnection = new PeerConnection(socket, greeting, {
-      onAnswer: (roundTripMs) => this.#answered(connection, roundTripMs),
-      onRefusal: (text) => {
-        this.#retryMs = retryMaxMs;
-        this.#isRefused = true;
-        onFailure({ kind: "refused", text });
+    const connection: PeerConnection = new PeerConnection(
+      socket,
+      { version, bytes: greeting(version) },
+      {
+        onAnswer: (roundTripMs) => this.#answered(connection, roundTripMs),
+        onRefusal: (text) => {
+          this.#isRefused = true;
+          if (text === otherGreeting && version === peerCodecVersion) {
+            this.#nextVersion = 9;
+            this.#retryMs = retryMinMs;
+            // The next attempt must reach the same address.
+            this.#attempts--;
+            return;
+          }
+          this.#retryMs = retryMaxMs;
+          onFailure({ kind: "refused", text });
+        },
+        onForeign: () => {
+          this.#retryMs = retryMaxMs;
+          onFailure({ kind: "lasting", text: foreignText });
+          socket.destroy();
+        },
       },
-      onForeign: () => {
-        this.#retryMs = retryMaxMs;
-        onFailure({ kind: "lasting", text: foreignText });
-        socket.destroy();
-      },
-    });
+    );
     socket.on("drain", () => this.#flush());
     if (this.#current === undefined) this.#adopt(connection);
     else {

@@ -3,6 +3,7 @@
  * Probes are answered in order, so their count shows which frames have arrived.
  */
 import type { Socket } from "node:net";
+import type { PeerCodecVersion } from "../../../core/index.ts";
 import { probeAnswer, probeFrame, progressMark, refused } from "./stream.ts";
 
 export interface ConnectionEvents {
@@ -25,6 +26,7 @@ const unreportedProgressMs = 30_000;
 
 export class PeerConnection {
   readonly socket: Socket;
+  readonly version: PeerCodecVersion;
   readonly #events: ConnectionEvents;
   #probes = 0;
   #answers = 0;
@@ -36,10 +38,15 @@ export class PeerConnection {
   #silentTicks = 0;
   #reportsProgress = false;
 
-  constructor(socket: Socket, greeting: Uint8Array, events: ConnectionEvents) {
+  constructor(
+    socket: Socket,
+    greeting: { readonly version: PeerCodecVersion; readonly bytes: Uint8Array },
+    events: ConnectionEvents,
+  ) {
     this.socket = socket;
     this.#events = events;
-    socket.write(greeting);
+    this.version = greeting.version;
+    socket.write(greeting.bytes);
     this.#probe();
     socket.on("data", (piece: Buffer) => this.#receive(piece));
   }

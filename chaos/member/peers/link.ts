@@ -3,7 +3,7 @@
  * connection of its own: one for entries and snapshots, and one for everything else. On a single connection, a heartbeat
  * would wait for the megabytes before it, and the follower would start an election. etcd's rafthttp does the same.
  */
-import { hexOf, type MemberId, type PeerMessage } from "../../../core/index.ts";
+import { hexOf, type MemberId, type PeerCodecVersion, type PeerMessage } from "../../../core/index.ts";
 import { peerTimeoutLeastMs } from "../flags/flags.ts";
 import type { Log, LogFields } from "../log/log.ts";
 import type { PeerTraffic } from "../metrics/peer-traffic.ts";
@@ -20,7 +20,7 @@ export interface PeerAddress {
 }
 
 export interface PeerLinkOptions extends PeerSelf {
-  readonly encode: (message: PeerMessage) => Uint8Array;
+  readonly encode: (message: PeerMessage, version: PeerCodecVersion) => Uint8Array;
   readonly log: Log;
   /** Opens connections. Absent: plain TCP, and no connections to members that are still unknown here. */
   readonly connect?: Connect;
@@ -77,7 +77,7 @@ export class PeerLink {
     this.#health = new PeerHealth(memberId, options.log, performance.now());
     const shared: Omit<ChannelOptions, "onStatus"> = {
       connect: options.connect ?? connectPlain,
-      greeting: greetingOf(options, memberId),
+      greeting: (version) => greetingOf(options, memberId, version),
       queuedBytesMax: options.queuedBytesMax ?? standardQueuedBytesMax,
       writeTimeoutMs: options.writeTimeoutMs ?? peerTimeoutLeastMs,
       onSent: (sizeBytes) => traffic.noteSent(memberId, sizeBytes),
@@ -128,11 +128,12 @@ export class PeerLink {
 
   send(message: PeerMessage): void {
     const channel = bulkTypes.has(message.type) ? this.#bulk : this.#control;
-    if (!channel.isOpen) {
+    const { version } = channel;
+    if (version === undefined) {
       this.#traffic.noteUnsent(this.memberId, 1);
       return;
     }
-    const bytes = this.#options.encode(message);
+    const bytes = this.#options.encode(message, version);
     if (message.type === "append") this.#traffic.noteAppend(message.to, bytes.length);
     const dropped = channel.send(bytes);
     if (dropped === 0) return;

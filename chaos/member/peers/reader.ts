@@ -14,6 +14,7 @@ import { releaseProblem } from "./release.ts";
 import {
   type Greeting,
   greetingBytesMin,
+  otherGreeting,
   type PeerSelf,
   probeAnswer,
   progressReport,
@@ -37,7 +38,6 @@ export interface PeerReaderOptions extends PeerSelf {
   readonly readTimeoutMs?: number;
 }
 
-const otherGreeting = "unknown format of the greeting; run the same release of this program on all members";
 const frameBytesMax = 256 * 1024 * 1024;
 const reusedBytesMax = 2 * 1024 * 1024;
 /** Minimum time between two reports of progress. */

@@ -7,9 +7,12 @@
  *                          by its length (4 bytes); an empty frame is a probe. Little-endian.
  *     acceptor → dialler   1: answer to a probe; 1 3: more bytes have arrived; 2 and a text up to the end: refused
  *
+ * The preface names the version of the messages. Release 0.6.0 refuses the present one, and the dialler then uses the
+ * earlier one for its next connection.
+ *
  * The first releases send no report of progress. They look only at the first byte of a read, and take it for an answer.
  */
-import { type ClusterId, clusterIdOf, type MemberId, memberIdOf } from "../../../core/index.ts";
+import { type ClusterId, clusterIdOf, type MemberId, memberIdOf, type PeerCodecVersion } from "../../../core/index.ts";
 import { etcdVersion } from "../version.ts";
 
 /** What a member tells every other member about itself. */
@@ -24,11 +27,15 @@ export interface PeerSelf {
 
 /** Identifies a connection between members, in all versions of the greeting. */
 export const peerName = Buffer.from("FAULTLINE-PEER ");
-const peerPreface = Buffer.concat([peerName, Buffer.from("3\r\n")]);
+const prefaceOf = (number: number): Buffer => Buffer.concat([peerName, Buffer.from(`${number}\r\n`)]);
+const prefaces: { readonly [Version in PeerCodecVersion]: Buffer } = { 9: prefaceOf(3), 10: prefaceOf(4) };
+const prefaceBytes = prefaces[10].length;
+/** The refusal of a preface. */
+export const otherGreeting = "unknown format of the greeting; run the same release of this program on all members";
 /** Three ids and the length of the text. */
 const greetingBytes = 26;
 /** Minimum length of a greeting. */
-export const greetingBytesMin = peerPreface.length + greetingBytes;
+export const greetingBytesMin = prefaceBytes + greetingBytes;
 
 export const probeAnswer = 1;
 export const refused = 2;
@@ -44,14 +51,14 @@ export const releaseIn = ({ release = etcdVersion }: PeerSelf): string => releas
 
 export const refusalOf = (problem: string): Buffer => Buffer.concat([Buffer.from([refused]), Buffer.from(problem)]);
 
-export function greetingOf(self: PeerSelf, to: MemberId): Buffer {
+export function greetingOf(self: PeerSelf, to: MemberId, version: PeerCodecVersion): Buffer {
   const bytes = Buffer.alloc(greetingBytes);
   bytes.writeBigUInt64LE(self.clusterId, 0);
   bytes.writeBigUInt64LE(self.memberId, 8);
   bytes.writeBigUInt64LE(to, 16);
   const text = Buffer.from([releaseIn(self), ...(self.peerUrls ?? [])].join("\n"));
   bytes.writeUInt16LE(text.length, 24);
-  return Buffer.concat([peerPreface, bytes, text]);
+  return Buffer.concat([prefaces[version], bytes, text]);
 }
 
 export interface Greeting {
@@ -67,10 +74,10 @@ export interface Greeting {
  * @returns the greeting and its end; only the end if bytes are missing; undefined if the format is unknown
  */
 export function readGreeting(bytes: Buffer): { readonly end: number; readonly greeting?: Greeting } | undefined {
-  if (!bytes.subarray(0, peerPreface.length).equals(peerPreface)) return undefined;
+  if (!Object.values(prefaces).some((preface) => bytes.subarray(0, prefaceBytes).equals(preface))) return undefined;
   const end = greetingBytesMin + bytes.readUInt16LE(greetingBytesMin - 2);
   if (bytes.length < end) return { end };
-  const own = bytes.subarray(peerPreface.length, end);
+  const own = bytes.subarray(prefaceBytes, end);
   const [release = "", ...peerUrls] = own.subarray(greetingBytes).toString("utf8").split("\n");
   const clusterId = clusterIdOf(own.readBigUInt64LE(0));
   const [from, to] = [memberIdOf(own.readBigUInt64LE(8)), memberIdOf(own.readBigUInt64LE(16))];

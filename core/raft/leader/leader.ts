@@ -4,7 +4,6 @@
  */
 
 import { assert } from "../../assert.ts";
-import { emptyBytes } from "../../bytes/bytes.ts";
 import { reached } from "../../coverage/reached.ts";
 import { Leadership } from "../leadership.ts";
 import type { RaftMessage } from "../message.ts";
@@ -42,7 +41,8 @@ export function becomeLeader(state: RaftState): void {
   reached("raft/leader-inherited-uncommitted-entries", state.log.lastIndex > state.log.commitIndex);
   reached("membership/leader-elected-in-joint-configuration", state.cluster.configuration.outgoing.length > 0);
   // Entries of earlier terms commit only together with one of this term.
-  appendOwn(state, leadership, "empty", emptyBytes);
+  appendOwn(state, leadership, "empty", state.newMark());
+  leadership.ownTerm = state.log.lineage.slice(-1);
   proposeDeferred(state, leadership);
 }
 

@@ -42,7 +42,7 @@ export class Progress {
   sentCommitIndex: LogIndex = noIndex;
   /**
    * The member follows this leader. A sole voter sends nothing but `hello` before it knows this: see
-   * recovery/divergence.ts.
+   * recovery/sole-voter.ts.
    */
   isFollowing = false;
   /** A message arrived since the last quorum check. */

@@ -57,6 +57,8 @@ function answerRead(state: RaftState, read: ProvenRead): void {
       readContext,
       incarnation,
       readIndex,
+      // The read index is in this term, so the follower needs to compare no earlier one.
+      lineage: state.leadership?.ownTerm,
     });
   }
 }

@@ -9,8 +9,8 @@ import { reached } from "../../coverage/reached.ts";
 import { indexOf, noTerm } from "../../ids.ts";
 import type { Leadership } from "../leadership.ts";
 import { entryBytes } from "../log.ts";
-import type { Entry, KnownMatch } from "../message.ts";
-import { queryAsSoleVoter } from "../recovery/divergence.ts";
+import type { Entry, KnownMatch, Lineage } from "../message.ts";
+import { queryAsSoleVoter } from "../recovery/sole-voter.ts";
 import type { RaftState } from "../state.ts";
 import type { Progress } from "./progress.ts";
 
@@ -59,6 +59,7 @@ function sendHeartbeats(state: RaftState, leadership: Leadership): void {
       toIncarnation: progress.incarnation,
       readRound,
       knownMatch,
+      lineage: lineageFor(state, leadership, progress),
     });
     state.recovery.evidenceOf(progress.id)?.recordMatch(commitIndex, state.log.termAt(commitIndex) ?? noTerm);
   }
@@ -136,6 +137,7 @@ function sendAppend(state: RaftState, leadership: Leadership, progress: Progress
     entries,
     commitIndex,
     toIncarnation: progress.incarnation,
+    lineage: lineageFor(state, leadership, progress),
   });
   progress.sentCommitIndex = indexOf(Math.max(progress.sentCommitIndex, Math.min(commitIndex, lastSent)));
   if (progress.state === "replicate" && entries.length > 0) {
@@ -144,6 +146,10 @@ function sendAppend(state: RaftState, leadership: Leadership, progress: Progress
   }
   return true;
 }
+
+/** A follower that has acknowledged the first entry of this term has compared all earlier terms. */
+const lineageFor = ({ log }: RaftState, { startIndex, ownTerm }: Leadership, { matchIndex }: Progress): Lineage =>
+  matchIndex < startIndex ? log.lineage : ownTerm;
 
 function bytesOf(entries: readonly Entry[]): number {
   let sizeBytes = 0;

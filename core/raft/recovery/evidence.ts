@@ -5,7 +5,7 @@
 import { indexOf, type MemberId, noTerm } from "../../ids.ts";
 import { membersOf } from "../cluster-configuration.ts";
 import { withRegistration } from "../hard-state.ts";
-import type { AppliedConfiguration, Hello, RaftMessage, Register, Registration } from "../message.ts";
+import type { AppliedConfiguration, HeldLog, Hello, RaftMessage, Register, Registration } from "../message.ts";
 import { latestIncarnation } from "./incarnations.ts";
 import type { MemberState } from "./recovery-state.ts";
 
@@ -36,11 +36,17 @@ function answerHello(state: MemberState, to: MemberId): void {
     matchIndex: evidence.matchIndex,
     matchTerm: evidence.matchTerm,
     hasServed: recovery.hasServed(to),
-    soleIncarnations: recovery.soleTermsOf(to).map(({ incarnation, endIndex }) => ({ incarnation, endIndex })),
     leads: state.leadership !== undefined,
     applied: state.applied,
     registrations: recovery.registrations,
+    log: recovery.mayHaveOwnHistory ? undefined : heldLogOf(state),
   });
+}
+
+function heldLogOf({ log, cluster, recovery }: MemberState): HeldLog {
+  const { lastIndex, lastTerm, commitIndex, lineage } = log;
+  const canLead = cluster.isVoter && recovery.status !== "recovering" && recovery.procedure?.doubt === undefined;
+  return { lastIndex, lastTerm, commitIndex, lineage, canLead };
 }
 
 function recordIncarnation(state: MemberState, { from, incarnation }: Hello | Register): void {
@@ -75,7 +81,7 @@ export function handleRegister(state: MemberState, message: Register): void {
   const isRecovering = recovery.status === "recovering";
   const mayAnswer = isRecovering ? message.isInDoubt : recovery.status === "normal";
   if (!mayAnswer || !state.cluster.includes(from)) return;
-  // A sole voter may lead next to its cluster, in which the sender is a voter (divergence.ts).
+  // A sole voter may lead next to its cluster, in which the sender is a voter (sole-voter.ts).
   if (state.cluster.isSoleVoter && state.leadership?.progressOf(from)?.isFollowing === false) return;
   // The reply would report voters that are known to be out of date. The sender asks again at its next tick.
   if (state.log.hasUnappliedConfiguration()) return;

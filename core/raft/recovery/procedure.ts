@@ -11,16 +11,9 @@ import { reached } from "../../coverage/reached.ts";
 import { indexOf, type MemberId, noIndex, noTerm, type Term } from "../../ids.ts";
 import { isSameConfiguration, membersOf, votersOf } from "../cluster-configuration.ts";
 import { withRegistration } from "../hard-state.ts";
-import type { LogEnd } from "../log.ts";
+import { isAtLeastAsUpToDate, type LogEnd } from "../log.ts";
 import type { Append, AppliedConfiguration, Configuration, HelloReply, RegisterReply } from "../message.ts";
 import { majorityOf } from "../quorum.ts";
-import {
-  commitNextChange,
-  hasOtherMembers,
-  mayLeaveOwnHistory,
-  namesOtherVoter,
-  namesUnknownVoter,
-} from "./divergence.ts";
 import { doubtOf, isCertainlyAlone, isOnlyInDoubt } from "./doubt.ts";
 import { addRegistrations } from "./evidence.ts";
 import {
@@ -30,6 +23,13 @@ import {
   type RecoveryStart,
   type StateLoss,
 } from "./recovery-state.ts";
+import {
+  commitNextChange,
+  hasOtherMembers,
+  mayLeaveOwnHistory,
+  namesOtherVoter,
+  namesUnknownVoter,
+} from "./sole-voter.ts";
 
 /**
  * Starts the procedure when the member starts. Not needed for the only voter of a new cluster, for a member that has always
@@ -238,6 +238,13 @@ export function handleHelloReply(state: MemberState, procedure: RecoveryProcedur
   }
   procedure.answered.add(message.from);
   if (message.leads && isNamed(state, message.applied)) procedure.hasLeaderAnswered = true;
+  maybeFinishChecking(state, procedure);
+}
+
+/** A member of another history knows nothing of this one. Its answer only shows that waiting for it reveals no more. */
+export function handleForeignAnswer(state: MemberState, procedure: RecoveryProcedure, message: HelloReply): void {
+  if (state.recovery.status !== "checking") return;
+  procedure.answered.add(message.from);
   maybeFinishChecking(state, procedure);
 }
 
@@ -494,19 +501,12 @@ function findStateLoss(state: MemberState, reply: HelloReply): StateLoss | undef
   return term !== undefined && reply.matchTerm !== noTerm && term !== reply.matchTerm ? "entries" : undefined;
 }
 
-/** A sole voter must hold every entry that added a voter: each was committed with its acknowledgement. */
-function contradictsSoleVoter(state: MemberState, applied: AppliedConfiguration): boolean {
-  if (namesUnknownVoter(state, applied)) return true;
-  return applied.index > state.log.lastIndex
-    ? votersOf(applied.configuration).length > 1
-    : hasOtherMembers(state, applied);
-}
+/** A sole voter must hold every entry that another member has applied: each was committed with its acknowledgement. */
+const contradictsSoleVoter = (state: MemberState, applied: AppliedConfiguration): boolean =>
+  namesUnknownVoter(state, applied) || applied.index > state.log.lastIndex || hasOtherMembers(state, applied);
 
 /** Keeps this member's own registration, because others may lose theirs (counterexample 5). */
 function registerItself(state: MemberState): void {
   const { id: memberId, incarnation, recovery } = state;
   recovery.registrations = withRegistration(recovery.registrations, { memberId, incarnation });
 }
-
-const isAtLeastAsUpToDate = (one: LogEnd, other: LogEnd): boolean =>
-  one.lastTerm > other.lastTerm || (one.lastTerm === other.lastTerm && one.lastIndex >= other.lastIndex);

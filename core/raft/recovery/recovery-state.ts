@@ -15,7 +15,6 @@ import type {
   RaftMessage,
   Registration,
 } from "../message.ts";
-import type { SoleTerm } from "./sole-terms.ts";
 
 /** What recovery uses of the Raft state. */
 export interface MemberState {
@@ -27,6 +26,8 @@ export interface MemberState {
   readonly recovery: RecoveryState;
   readonly term: Term;
   votedFor: MemberId | undefined;
+  readonly role: "follower" | "preCandidate" | "candidate" | "leader";
+  readonly leaderId: MemberId | undefined;
   /** Present exactly while this member leads. */
   readonly leadership: Leadership | undefined;
   /** The configuration that this member has applied. */
@@ -35,13 +36,14 @@ export interface MemberState {
   readonly messagesAfterPersist: RaftMessage[];
   becomeFollower(term: Term, leaderId: MemberId | undefined): void;
   dropVoteBefore(id: MemberId, incarnation: number): void;
+  resetElectionTimer(): void;
   rejectOldLeader(to: MemberId): void;
   sendOnTerm(message: ImmediateMessage): void;
 }
 
 /**
  * What the world knows of the disk of a starting member.
- * - `copied`: the files are not those that the previous incarnation wrote.
+ * - `copied`: the files are not those that the previous incarnation wrote, or have been rolled back since.
  * - `unchanged`: they are, and the machine has run ever since.
  * - `unknown`: there is no evidence, or the machine has restarted, so its whole disk may have been rolled back.
  */
@@ -71,8 +73,9 @@ export interface RecoveryState {
   laterIncarnation: number;
   /** Evidence that this member's history is not that of its cluster. The member must stop. */
   divergence: Divergence | undefined;
-  /** The last terms in which that member was the sole voter, according to the applied state of this one. */
-  readonly soleTermsOf: (id: MemberId) => readonly SoleTerm[];
+  rival: Rival | undefined;
+  /** Whether this member may have committed entries alone that its cluster does not have. */
+  readonly mayHaveOwnHistory: boolean;
   /** Whether a client may have been told that this entry took effect. */
   readonly isWrite: (entry: Entry) => boolean;
   /** Whether that member has started before, according to the applied state of this one. */
@@ -133,7 +136,7 @@ export class RecoveryProcedure {
    * writes, so it takes no part until an answer to `hello` decides that.
    */
   needsProof = false;
-  /** This member has lost state as the sole voter, and no snapshot has replaced its entries yet. See divergence.ts. */
+  /** This member has lost state as the sole voter, and no snapshot has replaced its entries yet. See sole-voter.ts. */
   needsSnapshot = false;
 }
 
@@ -168,8 +171,25 @@ export type OtherHistory =
   /** `from` knows a term or entries that this member lacks, or has other voters after such a loss. */
   | { readonly type: "loss"; readonly from: MemberId };
 
+/** Evidence that `from` has another history than this member. */
+export type Fork =
+  /** Its entry at that index is not the one that is committed here. */
+  | { readonly type: "entries"; readonly from: MemberId; readonly index: number }
+  /** That term has had another leader there. */
+  | { readonly type: "twoLeaders"; readonly from: MemberId; readonly term: Term };
+
+/** The member of another history that was heard last. See forks.ts. */
+export interface Rival {
+  readonly fork: Fork;
+  silentTicks: number;
+  /** It has sent a leader's message since the last tick. */
+  hasLed: boolean;
+  /** Ticks with such a message, since this member last had a leader of its own. */
+  ledTicks: number;
+}
+
 /** Evidence that this member may have acknowledged writes that its cluster lacks. */
-export type Divergence =
-  | OtherHistory
-  /** The leader `from` lacks the entry that is committed here with that index and term. */
-  | { readonly type: "entries"; readonly from: MemberId; readonly index: LogIndex; readonly ownTerm: Term };
+export type Divergence = OtherHistory | Fork;
+
+/** `holder`: that member has reported entries which this one lacks. See holders.ts. */
+export type Obstacle = Fork | { readonly type: "holder"; readonly from: MemberId };

@@ -1,29 +1,24 @@
 /*
  * The interface between plain Raft and the recovery of a member that lost state it had acknowledged. Plain Raft passes each
  * message to `intercept` first, and asks this class before it votes or accepts an append. In a member that lost nothing,
- * and is not the only voter, the class changes nothing.
+ * has caught up with a leader, and is not the only voter, the class changes nothing.
  * procedure.ts has the procedure, README.md the proof.
  */
 import { reached } from "../../coverage/reached.ts";
-import type { MemberId } from "../../ids.ts";
+import { indexOf, type MemberId } from "../../ids.ts";
 import { noRegistrations } from "../hard-state.ts";
-import type { LogEnd } from "../log.ts";
-import type { Append, Entry, HelloReply, RaftMessage, Registration, SnapshotChunk } from "../message.ts";
+import type { Append, CandidateLog, Entry, HelloReply, RaftMessage, Registration } from "../message.ts";
 import type { RecoveryView } from "../ready.ts";
-import {
-  contradictsCommitted,
-  handleSoleVoterReply,
-  queryAsSoleVoter,
-  snapshotContradictsCommitted,
-  stepAsSoleVoter,
-} from "./divergence.ts";
 import { isOnlyInDoubt } from "./doubt.ts";
 import { addRegistrations, handleHello, handleRegister, recordTerm } from "./evidence.ts";
+import { answersFromOtherHistory, campaignsInOtherHistory, leadsOtherHistory, tickRival } from "./forks.ts";
+import { Holders, lacksCommitted } from "./holders.ts";
 import { checkOwnIncarnation } from "./incarnations.ts";
 import {
   askOnContact,
   beginRecovery,
   continueReplay,
+  handleForeignAnswer,
   handleHelloReply,
   handleRegisterReply,
   isUpToDate,
@@ -37,16 +32,20 @@ import {
 import {
   type Divergence,
   type MemberState,
+  type Obstacle,
   PeerEvidence,
   type RecoveryProcedure,
   type RecoveryStart,
   type RecoveryState,
   type RecoveryStatus,
+  type Rival,
 } from "./recovery-state.ts";
-import type { SoleTerm } from "./sole-terms.ts";
+import { handleSoleVoterReply, queryAsSoleVoter, stepAsSoleVoter } from "./sole-voter.ts";
 
 /** Limits the members outside of the configuration that this member keeps evidence of; the oldest are dropped. */
 const unknownPeersMax = 16;
+/** A holder that has not been elected after this many election timeouts is reported to the operator. */
+const holderTimeouts = 5;
 
 export interface RecoveryOptions {
   readonly registrations: readonly Registration[];
@@ -54,7 +53,6 @@ export interface RecoveryOptions {
   readonly hasServed: (id: MemberId) => boolean;
   /** Whether that learner or removed member voted before, according to the applied state of this one. */
   readonly wasVoter: (id: MemberId) => boolean;
-  readonly soleTermsOf: (id: MemberId) => readonly SoleTerm[];
   readonly isWrite: (entry: Entry) => boolean;
 }
 
@@ -73,9 +71,11 @@ export class Recovery implements RecoveryState {
   laterIncarnation = 0;
   /** Evidence that this member's history is not that of its cluster. The member must stop. */
   divergence: Divergence | undefined;
+  rival: Rival | undefined;
+  /** Present from the start until this member has caught up with a leader. */
+  private holders: Holders | undefined;
   readonly hasServed: (id: MemberId) => boolean;
   readonly wasVoter: (id: MemberId) => boolean;
-  readonly soleTermsOf: (id: MemberId) => readonly SoleTerm[];
   readonly isWrite: (entry: Entry) => boolean;
 
   constructor(state: MemberState, options: RecoveryOptions) {
@@ -83,13 +83,13 @@ export class Recovery implements RecoveryState {
     this.registrations = options.registrations;
     this.hasServed = options.hasServed;
     this.wasVoter = options.wasVoter;
-    this.soleTermsOf = options.soleTermsOf;
     this.isWrite = options.isWrite;
   }
 
   /** The member starts and does not know whether its disk holds everything that it acknowledged. */
   begin(start: RecoveryStart): void {
     beginRecovery(this.state, start);
+    if (this.procedure !== undefined) this.holders = new Holders(this.state.config.electionTicks);
   }
 
   /** Saved with the hard state. A doubt is not: after a restart it would count as a known loss. */
@@ -112,9 +112,33 @@ export class Recovery implements RecoveryState {
     };
   }
 
+  get obstacle(): Obstacle | undefined {
+    const { state, holders, rival } = this;
+    if (state.leaderId !== undefined) return undefined;
+    if (rival !== undefined) return rival.fork;
+    const isLate = holders !== undefined && holders.leaderlessTicks > holderTimeouts * state.config.electionTicks;
+    const from = isLate ? holders.objectorTo(state.log) : undefined;
+    return from === undefined ? undefined : { type: "holder", from };
+  }
+
   /** Repeats unanswered questions. */
   tick(): void {
-    if (this.procedure !== undefined) tickRecovery(this.state, this.procedure);
+    const { state } = this;
+    if (this.procedure !== undefined) tickRecovery(state, this.procedure);
+    tickRival(state);
+    if (state.leadership !== undefined) this.holders = undefined;
+    this.holders?.tick(state.leaderId !== undefined);
+    if (this.holders !== undefined && state.leaderId === undefined) this.askHolders(this.holders);
+  }
+
+  /** The procedure asks the voters that have not answered. Afterwards, any voter may still start with a longer log. */
+  private askHolders(holders: Holders): void {
+    const { state, procedure } = this;
+    const { id: from, term, incarnation } = state;
+    for (const to of state.cluster.voterIds) {
+      const isDue = procedure === undefined || (holders.isAheadOf(to, state.log) && !procedure.asked.has(to));
+      if (to !== from && isDue) state.sendOnTerm({ type: "hello", from, to, term, incarnation });
+    }
   }
 
   /** Asks a member that has just connected. */
@@ -137,8 +161,7 @@ export class Recovery implements RecoveryState {
         handleHello(state, message);
         return false;
       case "helloReply":
-        if (procedure === undefined) this.handleSoleVoterReply(message);
-        else if (!procedure.isReplaying) handleHelloReply(state, procedure, message);
+        this.handleAnswer(message);
         return false;
       case "register":
         handleRegister(state, message);
@@ -153,6 +176,30 @@ export class Recovery implements RecoveryState {
     }
   }
 
+  private handleAnswer(reply: HelloReply): void {
+    const { state, procedure } = this;
+    if (reply.incarnation !== state.incarnation) return;
+    const isForeign = !this.mayHaveOwnHistory && answersFromOtherHistory(state, reply);
+    if (this.holders !== undefined) this.recordHolder(this.holders, reply, isForeign);
+    if (procedure === undefined) this.handleSoleVoterReply(reply);
+    else if (procedure.isReplaying) return;
+    else if (isForeign) handleForeignAnswer(state, procedure, reply);
+    else handleHelloReply(state, procedure, reply);
+  }
+
+  /** Only a log that could be elected in this member's history counts. */
+  private recordHolder(holders: Holders, { from, log }: HelloReply, isForeign: boolean): void {
+    const { state } = this;
+    holders.record(from, log === undefined || isForeign || this.lacksCommitted(log) ? undefined : log);
+    const isCampaigning = state.role === "preCandidate" || state.role === "candidate";
+    if (isCampaigning && !this.canCampaign) state.becomeFollower(state.term, undefined);
+  }
+
+  /** Whether that log lacks an entry that is committed here, and in this member's cluster. */
+  private lacksCommitted(log: CandidateLog): boolean {
+    return !this.mayHaveOwnHistory && lacksCommitted(log, this.state.log);
+  }
+
   private handleSoleVoterReply(reply: HelloReply): void {
     const other = handleSoleVoterReply(this.state, reply);
     if (other === undefined) return;
@@ -161,14 +208,36 @@ export class Recovery implements RecoveryState {
   }
 
   /**
-   * False while this member is checking, and for messages that a sole voter must not process. Also false after a divergence,
-   * because a snapshot can arrive in the same step.
+   * False while this member is checking, for messages that a sole voter must not process, and for those of another
+   * history. Also false after a divergence, because a snapshot can arrive in the same step.
    */
   allows(message: RaftMessage): boolean {
     const { procedure } = this;
     if (this.status === "checking" || this.divergence !== undefined) return false;
     if (procedure !== undefined && (procedure.isReplaying || procedure.needsProof)) return false;
-    return !stepAsSoleVoter(this.state, message);
+    return !stepAsSoleVoter(this.state, message) && (this.needsSnapshot || this.fitsHistory(message));
+  }
+
+  private fitsHistory(message: RaftMessage): boolean {
+    switch (message.type) {
+      case "append":
+      case "heartbeat":
+      case "snapshotChunk":
+      case "readIndexReply":
+        if (leadsOtherHistory(this.state, message)) return false;
+        // Plain Raft tells a leader of an earlier term about the present one.
+        return message.term < this.state.term || this.holders?.knowLaterTerm(message.term) !== true;
+      case "preVote":
+      case "vote":
+        return !campaignsInOtherHistory(this.state, message);
+      default:
+        // All other messages answer this member, or bring it no entries.
+        return true;
+    }
+  }
+
+  get canCampaign(): boolean {
+    return this.status === "normal" && this.holders?.objectorTo(this.state.log) === undefined;
   }
 
   /** False until a recovering member is registered: it may have given a vote that it no longer knows. */
@@ -187,20 +256,10 @@ export class Recovery implements RecoveryState {
   }
 
   /** Whether this member may vote for a candidate with that log. */
-  isUpToDate(candidate: LogEnd): boolean {
-    return this.procedure === undefined
-      ? this.state.log.isUpToDate(candidate)
-      : isUpToDate(this.state, this.procedure, candidate);
-  }
-
-  /** False if the append contradicts committed entries. The member then stops without a reply. */
-  acceptsAppend(append: Append): boolean {
-    return !contradictsCommitted(this.state, append);
-  }
-
-  /** As {@link acceptsAppend}. */
-  acceptsSnapshot(chunk: SnapshotChunk): boolean {
-    return this.needsSnapshot || !snapshotContradictsCommitted(this.state, chunk);
+  isUpToDate(candidate: CandidateLog): boolean {
+    const { state, procedure } = this;
+    const isAhead = procedure === undefined ? state.log.isUpToDate(candidate) : isUpToDate(state, procedure, candidate);
+    return isAhead && !this.lacksCommitted(candidate) && this.holders?.objectorTo(candidate) === undefined;
   }
 
   /** A snapshot has replaced the state of this member. */
@@ -211,6 +270,9 @@ export class Recovery implements RecoveryState {
   /** Records how far the log agrees with the leader's. Recovery may end with this append. */
   appendAccepted(append: Append): void {
     if (this.procedure !== undefined) recordAgreement(this.state, this.procedure, append);
+    if (this.holders === undefined) return;
+    const lastIndex = indexOf(append.prevIndex + append.entries.length);
+    if (lastIndex >= append.commitIndex && this.state.log.termAt(lastIndex) === append.term) this.holders = undefined;
   }
 
   /** Entries of this member became durable. Recovery may end with them. */

@@ -12,10 +12,8 @@ export interface Coverage {
   /** The hash of each file of the tested program that a native run has read. Shards must agree on them. */
   readonly files?: { readonly [name: string]: string };
   readonly scopes: readonly { readonly name: string; readonly runs: number; readonly wallMs: number }[];
-  /** Runs that ended early at a documented limit of core, for each limit. Unless `blocked`, they may have lost data. */
+  /** Runs that reached a documented limit of core, for each limit. Unless `blocked`, they may have lost data. */
   readonly limits: readonly { readonly name: string; readonly runs: number; readonly blocked?: true }[];
-  /** Runs in which the simulator undid a loss of state that no member could detect. A shard's file may lack it. */
-  readonly lossUndoneRuns?: number;
   /** Every point, with the number of runs that reached it. Empty if points were not recorded. */
   readonly points: readonly { readonly name: string; readonly meaning: string; readonly runs: number }[];
   /** For each scenario, the points that it exists for and that none of its runs reached. */
@@ -42,7 +40,6 @@ export function mergeCoverage(all: readonly Coverage[]): Coverage {
       (a, b) => ({ wallMs: a.wallMs + b.wallMs }),
     ),
     limits: addRuns(all.flatMap(({ limits }) => limits)),
-    lossUndoneRuns: all.reduce((sum, { lossUndoneRuns = 0 }) => sum + lossUndoneRuns, 0),
     points: addRuns(all.flatMap(({ points }) => points)),
     scenarios: addRuns(
       all.flatMap(({ scenarios }) => scenarios),
@@ -81,14 +78,11 @@ export const mixText = ({ scopes }: Coverage): string =>
 export function limitsText({ limits }: Coverage): string {
   const sum = (rows: Coverage["limits"]): number => rows.reduce((total, { runs }) => total + runs, 0);
   const [all, blocked] = [sum(limits), sum(limits.filter((limit) => limit.blocked))];
-  return `${amountText(all, "run")} ended early at a documented limit of recovery: ${countText(all - blocked)} may have lost a write or a vote, ${countText(blocked)} only blocked the cluster`;
+  return `${amountText(all, "run")} reached a documented limit of recovery: ${countText(all - blocked)} may have lost a write or a vote, ${countText(blocked)} only blocked the cluster`;
 }
 
-export const lossUndoneText = (runs: number): string =>
-  `${amountText(runs, "run")} gave a member its lost state back, because no answer revealed the loss`;
-
 export function linesOfCoverage(coverage: Coverage): readonly Line[] {
-  const { scopes, points, lossUndoneRuns = 0 } = coverage;
+  const { scopes, points } = coverage;
   const areAssertions = points.every(({ meaning }) => meaning === assertionMeaning);
   const never = points.filter(({ runs }) => runs === 0).map(({ name }) => name);
   const names = never.length > namesShownMax ? "faultline sim --points lists all" : `never: ${never.join(", ")}`;
@@ -96,7 +90,6 @@ export function linesOfCoverage(coverage: Coverage): readonly Line[] {
   return [
     ...row("scopes", scopes.length > 1 && mixText(coverage)),
     ...row("limits", coverage.limits.length > 0 && limitsText(coverage)),
-    ...row("undone", lossUndoneRuns > 0 && lossUndoneText(lossUndoneRuns)),
     ...(points.length === 0
       ? []
       : areAssertions

@@ -19,7 +19,7 @@ interface LeftOut {
 const always: LeftOut = {
   // Equal in all states. Random numbers are constant, and writes go to leaders, so nothing is forwarded.
   RaftState: ["config", "random"],
-  Recovery: ["state", "hasServed", "wasVoter", "soleTermsOf", "isWrite"],
+  Recovery: ["state", "hasServed", "wasVoter", "isWrite"],
   ProposalForwarding: ["state", "previousLeadership"],
   // Views of `peers` and `self` by half, sums that are overwritten before each use, and an option.
   Leadership: ["incoming", "outgoing", "incomingValues", "outgoingValues", "inFlight"],

@@ -8,13 +8,15 @@ import type { Random } from "../../../core/raft-only.ts";
 import { someOf, withProbability } from "../../../scenarios/random-values.ts";
 import { SimRandom } from "../../random.ts";
 import { faultAt } from "../../recording/recorder.ts";
-import { fail } from "../failure.ts";
+import { Blocked, fail, LimitReached } from "../failure.ts";
 import { isListed, isVoter } from "../member/configuration.ts";
 import type { Member } from "../member/member.ts";
+import type { FinalCheck } from "../plan/setup.ts";
 import type { RaftCluster } from "../world/cluster.ts";
 import { partition } from "../world/perform.ts";
 import { exchange, runRounds, settle } from "../world/rounds.ts";
 import { withControlRun } from "./control-run.ts";
+import { checkOneHistory } from "./one-history.ts";
 import { checkPartialLinks } from "./partial-links.ts";
 import { runUntilWorking, type Working } from "./progress.ts";
 
@@ -27,16 +29,26 @@ const checks = {
 };
 
 export function runFinalCheck(cluster: RaftCluster): void {
-  const {
-    members,
-    setup: { finalCheck },
-  } = cluster;
+  const { members, history, setup } = cluster;
+  const { finalCheck } = setup;
   if (finalCheck === "none") return;
   cluster.tracer?.line(`the faults end; final check: ${finalCheck}`, faultAt("healAll"));
-  const random = new SimRandom(cluster.seed).fork("final");
   cluster.network.heal();
   cluster.stalled = undefined;
   for (const member of members) member.plannedCrash = undefined;
+  try {
+    if (history.limit === undefined) checkProgress(cluster, finalCheck);
+  } catch (error) {
+    // A member that starts or finishes its check here can still reach a limit.
+    if (!(error instanceof LimitReached)) throw error;
+    history.limit ??= error;
+  }
+  if (history.limit !== undefined && !(history.limit instanceof Blocked)) checkOneHistory(cluster);
+}
+
+function checkProgress(cluster: RaftCluster, finalCheck: Exclude<FinalCheck, "none">): void {
+  const { members } = cluster;
+  const random = new SimRandom(cluster.seed).fork("final");
   if (finalCheck === "minority-down") {
     // After a membership change or a loss of state, a particular member may be needed.
     if (!cluster.hasChangeRequests && members.every(({ hasLostState }) => !hasLostState))

@@ -36,6 +36,7 @@ export function runUntilWorking(cluster: RaftCluster, cutOff: readonly Member[] 
     for (const member of members) if (!member.hasDiverged) cluster.start(member);
     if (cluster.setup.recovery && round % 10 === 3) reconnect(cluster);
     runRounds(cluster, 1);
+    if (history.limit !== undefined) throw history.limit;
     const { leader } = cluster;
     if (round % 20 === 19) checkRecoveryIsPossible(members, history);
     if (leader === undefined || cutOff.includes(leader)) continue;

@@ -3,7 +3,7 @@
  * a conflicting log or an old disk. Random steps continue from there.
  */
 
-import { oneOf } from "../../../scenarios/random-values.ts";
+import { oneOf, someOf } from "../../../scenarios/random-values.ts";
 import { slotOfName } from "../member/configuration.ts";
 import type { RaftStep } from "../plan/step.ts";
 import type { Choices } from "./choices.ts";
@@ -160,6 +160,36 @@ export function* loseState(choose: Choices, member = choose.oftenLeading()): Ite
   if (choose.below(4) === 0) yield { step: "setClockBack", member };
   yield { step: "start", member };
 }
+
+/**
+ * Some members are away while the others commit entries. Those restart, so they no longer know what each of them has
+ * acknowledged, and the whole disk of one is rolled back. They return in any order, some only after an election.
+ */
+export function* rollBackUnseen(choose: Choices): Iterable<RaftStep> {
+  const { cluster, random } = choose;
+  yield* elect(choose);
+  const voters = cluster.members.slice(0, cluster.setup.voters).map(({ name }) => name);
+  const away = someOf(random, voters, (voters.length - 1) >> 1);
+  const present = voters.filter((name) => !away.includes(name));
+  const restored = someOf(random, present, oneOf(random, [1, 1, 2]));
+  yield { step: "run", ticks: 1 };
+  for (const member of restored) yield { step: "copyDisk", member };
+  if (choose.below(3) === 0) yield { step: "partition", members: away };
+  else for (const member of away) yield { step: "crash", member, seed: 0 };
+  yield* elect(choose, away[0]);
+  yield* advance(choose);
+  for (const member of present) yield { step: "crash", member, seed: choose.seed() };
+  for (const member of restored) yield { step: "restoreDisk", member, back: 0 };
+  yield { step: "heal" };
+  const late = choose.below(2) === 0 ? present.filter((name) => !restored.includes(name)) : [];
+  for (const member of voters) if (!late.includes(member)) yield { step: "start", member };
+  yield* elect(choose);
+  for (let count = choose.below(3); count > 0; count--) yield* advanceWithout(choose, late);
+  for (const member of late) yield { step: "start", member };
+}
+
+const advanceWithout = (choose: Choices, absent: readonly string[]): Iterable<RaftStep> =>
+  Iterator.from(advance(choose)).filter((step) => step.step !== "start" || !absent.includes(step.member));
 
 /** A leader loses its disk when only one other member, if possible a learner, has its last entries. */
 export function* loseStateAheadOfQuorum(choose: Choices): Iterable<RaftStep> {

@@ -21,6 +21,7 @@ import {
   replaceAmongSegments,
   restart,
   restoreSoleVoter,
+  rollBackUnseen,
 } from "./episodes.ts";
 import { generateActions, itemAt, type Weighted } from "./mix.ts";
 import { disturbSnapshot } from "./snapshot-episode.ts";
@@ -48,6 +49,9 @@ export function* generateSteps(cluster: RaftCluster, random: Random, hasEnded: (
   if (isNewSoleVoter && setup.recovery && withProbability(random, 80)) {
     yield* restoreSoleVoter(choose);
     // The first contacts between the two histories decide the outcome.
+    length /= 3;
+  } else if (setup.recovery && setup.voters > 1 && withProbability(random.fork("rollBackUnseen"), 15)) {
+    yield* rollBackUnseen(choose);
     length /= 3;
   } else if (setup.logFormat && setup.voters > 2 && withProbability(random, 60)) {
     // Later in a run, faults seldom leave a quorum for the successor.

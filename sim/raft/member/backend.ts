@@ -3,7 +3,7 @@
  * numbered rows. Each row contains the number of the snapshot, so a missing row, or one of another snapshot, is detected.
  */
 
-import type { BackendInstall, BackendView, LogIndex, Term } from "../../../core/raft-only.ts";
+import type { BackendInstall, BackendView, Lineage, LogIndex, Term } from "../../../core/raft-only.ts";
 import { fail, type Named } from "../failure.ts";
 import { decodeNumber, encodeNumber, type MachineState } from "./machine.ts";
 
@@ -33,6 +33,9 @@ export class StateBackend {
   }
   get appliedTerm(): Term {
     return this.state.term;
+  }
+  get lineage(): Lineage {
+    return this.state.lineage;
   }
   get membership(): MachineState {
     return this.state;

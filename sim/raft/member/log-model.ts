@@ -117,3 +117,11 @@ export class LogModel implements LogContent {
 
 export const hasRegistration = (list: readonly Registration[], { memberId, incarnation }: Registration): boolean =>
   list.some((one) => one.memberId === memberId && one.incarnation >= incarnation);
+
+export interface LogEnd {
+  readonly lastIndex: LogIndex;
+  readonly lastTerm: Term;
+}
+
+export const isBehind = (log: LogEnd, other: LogEnd): boolean =>
+  (log.lastTerm - other.lastTerm || log.lastIndex - other.lastIndex) < 0;

@@ -8,19 +8,19 @@ import {
   type Configuration,
   compareIds,
   type Entry,
+  type Lineage,
   type LogIndex,
+  lineageEndingIn,
   type MemberId,
   noIndex,
   noTerm,
-  type SoleTerm,
   type Term,
-  withEndOfTerm,
-  withSoleTerm,
+  withTerm,
 } from "../../../core/raft-only.ts";
 import { combine32 } from "../../random.ts";
 import type { RaftSetup } from "../plan/setup.ts";
 import { changeKinds, type MemberChange } from "../plan/step.ts";
-import { idOfSlot, isListed, isSoleVoter, slotOfName } from "./configuration.ts";
+import { idOfSlot, isListed, slotOfName } from "./configuration.ts";
 
 export interface MachineState {
   readonly index: LogIndex;
@@ -32,8 +32,10 @@ export interface MachineState {
   readonly removed: readonly MemberId[];
   /** Members that are or were voters. */
   readonly voted: readonly MemberId[];
-  /** By member id. Commands name no incarnation, but each is unique, so the hash stands for it. */
-  readonly soleTerms: { readonly [id: number]: readonly SoleTerm[] };
+  readonly lineage: Lineage;
+  /** The last entry, and the state before it. Only the rules read them. */
+  readonly entry: Entry | undefined;
+  readonly previous: MachineState | undefined;
 }
 
 export function initialState(setup: RaftSetup): MachineState {
@@ -48,7 +50,9 @@ export function initialState(setup: RaftSetup): MachineState {
     configuration: { voters, outgoing: [], learners },
     removed: [],
     voted: voters,
-    soleTerms: {},
+    lineage: lineageEndingIn([], { index: noIndex, term: noTerm }),
+    entry: undefined,
+    previous: undefined,
   };
 }
 
@@ -72,10 +76,10 @@ export const decodeChanges = (data: Uint8Array): MemberChange[] =>
     return change === undefined ? [] : [{ change, member: `n${(byte % 16) + 1}` }];
   });
 
-export function applyEntry(state: MachineState, { index, term, kind, data }: Entry): MachineState {
-  let { configuration, removed, voted, soleTerms } = state;
-  if (term !== state.term)
-    soleTerms = Object.fromEntries(Object.entries(soleTerms).map(([id, terms]) => [id, withEndOfTerm(terms, state)]));
+export function applyEntry(state: MachineState, entry: Entry): MachineState {
+  const { index, term, kind, data } = entry;
+  let { configuration, removed, voted } = state;
+  const lineage = term === state.term ? state.lineage : withTerm(state.lineage, entry);
   // 30 bits fit into a small integer of V8.
   const hash = combine32(state.hash ^ decodeNumber(data), index * 31 + term) >>> 2;
   if (kind === "configuration") {
@@ -84,12 +88,17 @@ export function applyEntry(state: MachineState, { index, term, kind, data }: Ent
     removed = [...removed, ...[...voters, ...outgoing, ...learners].filter((id) => !isListed(configuration, id))];
     voted = [...voted, ...configuration.voters.filter((id) => !voted.includes(id))];
   }
-  const [voter] = configuration.voters;
-  if (kind === "command" && voter !== undefined && isSoleVoter(configuration, voter)) {
-    const terms = withSoleTerm(soleTerms[Number(voter)] ?? [], { term, incarnation: hash });
-    soleTerms = { ...soleTerms, [Number(voter)]: terms };
+  return { index, term, hash, configuration, removed, voted, lineage, entry, previous: state };
+}
+
+/** The last state that both histories have had. */
+export function sharedStateOf(one: MachineState, other: MachineState): MachineState {
+  let [later, earlier] = one.index < other.index ? [other, one] : [one, other];
+  while (later.previous !== undefined && (later.index > earlier.index || later.hash !== earlier.hash)) {
+    if (later.index === earlier.index) earlier = earlier.previous ?? earlier;
+    later = later.previous;
   }
-  return { index, term, hash, configuration, removed, voted, soleTerms };
+  return later;
 }
 
 /** An impossible change has no effect. */

@@ -19,6 +19,7 @@ import type { RaftSetup } from "../plan/setup.ts";
 import { StateBackend } from "./backend.ts";
 import { idOfSlot, isListed, isSoleVoter } from "./configuration.ts";
 import { Disk } from "./disk.ts";
+import type { LogEnd } from "./log-model.ts";
 import { encodeChanges, type MachineState } from "./machine.ts";
 import type { ProcessObserver } from "./observer.ts";
 import { Process } from "./process.ts";
@@ -33,8 +34,6 @@ export interface SharedState {
   readonly snapshots: MachineState[];
   observe(member: Member, raft: Raft, backend: StateBackend): ProcessObserver;
 }
-
-export type LogEnd = Pick<RegisterReply, "lastIndex" | "lastTerm">;
 
 /** The wall clock advances by this much from one start to the next. */
 const startIntervalMs = 8_000;
@@ -133,7 +132,7 @@ export class Member {
       incarnation: disk.incarnation,
       recoveryStatus: setup.recovery ? "checking" : "normal",
       disk: disk.evidence,
-      soleTermsOf: (id) => backend.state.soleTerms[Number(id)] ?? [],
+      lineage: backend.state.lineage,
       hasRemovedMembers: backend.state.removed.length > 0,
       hasServed: () => false,
       wasVoter: (id) => backend.state.voted.includes(id),
@@ -211,8 +210,8 @@ export interface OwnHistory {
   lastWrite: Pick<Entry, "index" | "term"> | undefined;
   /** Its disk and the answers cannot show that the cluster has all of its writes. */
   mayHaveWritten: boolean;
-  /** They show it up to this term. A compacted entry of a later term may have been a write. */
-  readonly sharedTerm: number;
+  /** They show it up to this index. A later entry that is compacted may have been a write. */
+  readonly sharedIndex: number;
   /** The end of the restored log, and the last snapshot that the restored backend had received. */
   readonly restoredIndex: number;
   readonly installedAt: number;

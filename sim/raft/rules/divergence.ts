@@ -5,7 +5,7 @@
  * Source: core/raft/recovery/README.md, "A diverged history".
  */
 
-import { type Entry, indexOf, type RaftMessage, type Ready } from "../../../core/raft-only.ts";
+import type { Entry, RaftMessage, Ready } from "../../../core/raft-only.ts";
 import { fail } from "../failure.ts";
 import { isSoleVoter } from "../member/configuration.ts";
 import type { Member, OwnHistory } from "../member/member.ts";
@@ -72,7 +72,7 @@ export class DivergenceRules {
   stepped(): void {
     const { member, raft } = this.#subject;
     const own = this.#own;
-    own.mayHaveWritten ||= (raft.termAt(indexOf(raft.firstIndex - 1)) ?? 0) > own.sharedTerm;
+    own.mayHaveWritten ||= raft.firstIndex - 1 > own.sharedIndex;
     if (raft.divergence !== undefined && !own.mayHaveWritten)
       fail("correct-member-ended", member, "stops, although its cluster is known to have all of its writes");
   }

@@ -15,18 +15,22 @@ import {
 } from "../../../core/raft-only.ts";
 import { fail } from "../failure.ts";
 import { hasQuorum, isVoter } from "../member/configuration.ts";
-import { hasRegistration, type LogModel } from "../member/log-model.ts";
+import { hasRegistration, isBehind, type LogEnd, type LogModel } from "../member/log-model.ts";
 import type { EarlierState, Subject } from "./subject.ts";
-
-export type LogEnd = Pick<Vote, "lastIndex" | "lastTerm">;
 
 export const logEndOf = (log: Raft | LogModel): LogEnd => ({
   lastIndex: log.lastIndex,
   lastTerm: log.termAt(log.lastIndex) ?? noTerm,
 });
 
-export const isBehind = (log: LogEnd, other: LogEnd): boolean =>
-  (log.lastTerm - other.lastTerm || log.lastIndex - other.lastIndex) < 0;
+/**
+ * Whether a member has a reason to withhold its support that plain Raft does not have. That log lacks a committed entry,
+ * or is behind that of a member which answers.
+ */
+export function mayWithhold({ history, answers }: Subject, log: LogEnd): boolean {
+  const { index, term } = history.state;
+  return isBehind(log, { lastIndex: index, lastTerm: term }) || answers.areAheadOf(log);
+}
 
 export function checkNewRole({ member, raft, history }: Subject, before: EarlierState): void {
   const { role, term } = raft;
@@ -69,19 +73,15 @@ export function checkVoteRequest(subject: Subject, request: PreVote | Vote): voi
   );
 }
 
-export function checkVote(
-  { member, raft, history }: Subject,
-  request: PreVote | Vote,
-  isGranted: boolean,
-  before: EarlierState,
-): void {
+export function checkVote(subject: Subject, request: PreVote | Vote, isGranted: boolean, before: EarlierState): void {
+  const { member, raft, history } = subject;
   if (before.status !== "normal") return;
   const { from, term, type } = request;
   const isOutdated = isBehind(request, logEndOf(raft));
   if (isGranted && isOutdated)
     fail("vote-for-outdated-log", member, `grants a ${type} to n${from}, whose log is behind its own`);
   if (term <= before.term) return;
-  if (!isGranted && !isOutdated)
+  if (!isGranted && !isOutdated && !mayWithhold(subject, request))
     fail("vote-refused", member, `refuses a ${type} in the new term ${term} to n${from}, whose log is up to date`);
   const isTransfer = type === "vote" && request.transfer;
   if (isGranted && !isTransfer && member.ticks < history.of(member.id).promisedUntilTick) {
@@ -129,12 +129,13 @@ export class TimeoutRule {
   }
 
   ticked(): void {
-    const { member, raft, config } = this.#subject;
+    const { member, raft, config, answers } = this.#subject;
     const mayCampaign =
       raft.role === "follower" &&
       raft.recoveryStatus === "normal" &&
       raft.appliedIndex === raft.commitIndex &&
-      isVoter(raft.configuration, raft.id);
+      isVoter(raft.configuration, raft.id) &&
+      (answers.isEmpty || !mayWithhold(this.#subject, logEndOf(raft)));
     this.#quietTicks = mayCampaign ? this.#quietTicks + 1 : 0;
     if (this.#quietTicks > 2 * config.electionTicks)
       fail(

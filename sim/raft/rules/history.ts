@@ -8,6 +8,7 @@ import { fail, LimitReached } from "../failure.ts";
 import { isSoleVoter, slotOfId } from "../member/configuration.ts";
 import { applyEntry, decodeNumber, type MachineState } from "../member/machine.ts";
 import type { Member } from "../member/member.ts";
+import { Ledger } from "./ledger.ts";
 
 export interface WaitingRead {
   /** At the request: the time of the history, the highest committed index, and the highest term that had a leader. */
@@ -52,6 +53,9 @@ export interface Moment {
 
 export class History {
   readonly invariants: Invariants;
+  readonly ledger: Ledger;
+  /** The first limit of recovery that the run has reached. From then on, only the ledger is kept and checked. */
+  limit: LimitReached | undefined;
   /** The state after all entries that any member knows to be committed. */
   state: MachineState;
   /** Index of the last committed membership change. */
@@ -78,6 +82,7 @@ export class History {
 
   constructor(members: readonly Member[], state: MachineState) {
     this.invariants = new Invariants(members.map(({ name }) => name));
+    this.ledger = new Ledger(state);
     this.state = state;
     this.#members = members.map((member) => ({
       member,

@@ -7,22 +7,20 @@
 import type { AppliedConfiguration, MemberId, RegisterReply } from "../../../core/raft-only.ts";
 import { Blocked, LimitReached } from "../failure.ts";
 import { hasMajority, hasQuorum, isListed, isVoter } from "../member/configuration.ts";
-import type { LogEnd, Member } from "../member/member.ts";
-import { isBehind, logEndOf } from "./elections.ts";
+import { isBehind, type LogEnd } from "../member/log-model.ts";
+import type { Member } from "../member/member.ts";
+import { logEndOf } from "./elections.ts";
 import type { History } from "./history.ts";
 import type { Subject } from "./subject.ts";
 
 /**
- * Interrupts the step in which a member would begin to count. None of its outputs has left, so the loss can be undone.
+ * A member begins to count, and has not noticed its loss.
  * No rule has failed before, so the simulator's own record proves that no answering member could know of the loss: each
  * answer contained all that its sender had learned (evidence.ts), and none contradicted the disk (recovery.ts).
  */
 export class UndetectedLoss extends LimitReached {
-  readonly member: Member;
-
   constructor(member: Member, loss: string) {
     super(`no answer has revealed that ${member.name} ${loss}`);
-    this.member = member;
   }
 }
 

@@ -18,8 +18,9 @@ import {
 } from "../../../core/raft-only.ts";
 import { fail, LimitReached } from "../failure.ts";
 import { halvesWith, hasMajority, isListed, isSoleVoter, isVoter } from "../member/configuration.ts";
+import { isBehind } from "../member/log-model.ts";
 import type { Member } from "../member/member.ts";
-import { isBehind, logEndOf } from "./elections.ts";
+import { logEndOf, mayWithhold } from "./elections.ts";
 import { checkLimitsOfSupport } from "./limits.ts";
 import type { EarlierState, Subject } from "./subject.ts";
 
@@ -285,7 +286,8 @@ export class RecoveryRules {
       request.term > before.term &&
       raft.recovery?.missing === 0 &&
       ahead.length === 0 &&
-      !isBehind(request, logEndOf(raft))
+      !isBehind(request, logEndOf(raft)) &&
+      !mayWithhold(this.#subject, request)
     ) {
       fail(
         "vote-refused",

@@ -3,7 +3,7 @@
  * rule at once, while two leaders would also need a crash and a second candidate at the right moments.
  */
 
-import type { MemberId, RaftMessage, Ready } from "../../../core/raft-only.ts";
+import { indexOf, type MemberId, type RaftMessage, type Ready, type Term } from "../../../core/raft-only.ts";
 import { RuleError } from "../../steps/small-scope.ts";
 import { fail } from "../failure.ts";
 import { isSoleVoter } from "../member/configuration.ts";
@@ -67,8 +67,9 @@ export class Rules implements ProcessObserver {
   received(message: RaftMessage): void {
     const { type } = message;
     if (this.#isAlone) this.#cause = message;
-    if (type === "heartbeat") this.#reads.receivedHeartbeat(message);
     this.#timeout.received(message, this.#before);
+    if ((type === "append" || type === "heartbeat") && this.#mayIgnoreLeader(message.term)) return;
+    if (type === "heartbeat") this.#reads.receivedHeartbeat(message);
     this.#evidence.received(message, this.#before, this.#isAlone);
     // A sole voter can begin to recover after it has led.
     if (this.#subject.raft.recoveryStatus !== "normal") this.#recovery ??= new RecoveryRules(this.#subject);
@@ -78,6 +79,13 @@ export class Rules implements ProcessObserver {
     else if (type === "append") this.#replication.receivedAppend(message, this.#before);
     else if (type === "voteReply" || type === "preVoteReply")
       checkLearnedFromVoter(this.#subject, message, this.#before);
+  }
+
+  /** A starting member ignores a leader if another member reports entries of a later term. */
+  #mayIgnoreLeader(term: Term): boolean {
+    const { answers, raft } = this.#subject;
+    const end = { lastIndex: indexOf(Number.POSITIVE_INFINITY), lastTerm: term };
+    return !answers.isEmpty && answers.areAheadOf(end) && raft.recoveryStatus !== "checking";
   }
 
   ticked(): void {
@@ -160,7 +168,7 @@ export class Rules implements ProcessObserver {
     if (broken !== undefined) throw new RuleError(broken.rule, broken.text, broken.member);
     // A sole voter that has lost state cannot know that it has not led since.
     const mayRefuse = member.hasLostState && isSoleVoter(raft.configuration, member.id);
-    if (raft.divergence !== undefined && (raft.divergence.type === "entries" || !mayRefuse))
+    if (raft.divergence !== undefined && (["entries", "twoLeaders"].includes(raft.divergence.type) || !mayRefuse))
       fail(
         "correct-member-ended",
         member,

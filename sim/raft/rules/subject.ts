@@ -6,6 +6,7 @@ import type { MemberConfig, Raft } from "../../../core/raft-only.ts";
 import type { Watched } from "../../invariants.ts";
 import type { StateBackend } from "../member/backend.ts";
 import type { Member } from "../member/member.ts";
+import type { Answers } from "./answers.ts";
 import type { History } from "./history.ts";
 
 export interface Subject {
@@ -14,6 +15,7 @@ export interface Subject {
   readonly backend: StateBackend;
   readonly config: MemberConfig;
   readonly history: History;
+  readonly answers: Answers;
 }
 
 export class EarlierState {

@@ -16,9 +16,10 @@ import type { ProcessObserver } from "../member/observer.ts";
 import type { ProcessOutput } from "../member/outputs.ts";
 import type { Process, Request } from "../member/process.ts";
 import { memberCount, memberNames, type RaftSetup } from "../plan/setup.ts";
+import { Answers } from "../rules/answers.ts";
 import { checkRefusal } from "../rules/divergence.ts";
 import { History } from "../rules/history.ts";
-import { Rules } from "../rules/rules.ts";
+import { Observer } from "../rules/observer.ts";
 import { Clocks } from "./clocks.ts";
 import { type Envelope, Network } from "./network.ts";
 import { Tracer } from "./trace.ts";
@@ -55,7 +56,8 @@ export class RaftCluster implements SharedState {
   }
 
   observe(member: Member, raft: Raft, backend: StateBackend): ProcessObserver {
-    return new Rules({ member, raft, backend, config: this.config, history: this.history });
+    const { config, history } = this;
+    return new Observer({ member, raft, backend, config, history, answers: new Answers(member, config) });
   }
 
   /** The running leader of the highest term, except one that leads next to its cluster. */
@@ -104,7 +106,8 @@ export class RaftCluster implements SharedState {
     this.tracer?.received(message);
     const impossibility = to.process.raft.impossibility(message);
     if (impossibility !== undefined) {
-      if (to.ownHistory === undefined) fail("impossible-message", from, impossibility);
+      if (to.ownHistory === undefined && this.history.limit === undefined)
+        fail("impossible-message", from, impossibility);
       return;
     }
     this.#beginInput(to)?.receive(message);

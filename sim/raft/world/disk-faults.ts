@@ -3,11 +3,10 @@
  * ignored if it is known in advance to exceed the limits in core/raft/recovery/README.md.
  */
 
-import type { SoleTerm } from "../../../core/raft-only.ts";
 import { fail } from "../failure.ts";
 import { hasQuorum, isListed, isSoleVoter } from "../member/configuration.ts";
 import { Disk } from "../member/disk.ts";
-import { applyEntry, type MachineState } from "../member/machine.ts";
+import { applyEntry, type MachineState, sharedStateOf } from "../member/machine.ts";
 import type { Member } from "../member/member.ts";
 import type { RaftCluster } from "./cluster.ts";
 
@@ -17,8 +16,6 @@ const losersMax = 2;
 export class DiskFaults {
   readonly #cluster: RaftCluster;
   readonly #copies: { readonly member: Member; readonly disk: Disk }[] = [];
-  /** For a member that is unaware of a loss: its disk from before that loss. */
-  readonly #originals = new Map<Member, Disk>();
 
   constructor(cluster: RaftCluster) {
     this.#cluster = cluster;
@@ -73,12 +70,13 @@ export class DiskFaults {
     this.#cluster.tracer?.line(`a bit flips in the log of ${member.name}`, { kind: "fault" });
     disk.damage(seed);
     member.recordLoss();
+    this.#cluster.history.ledger.hasLoss = true;
   }
 
   /** Checks what a start would read after a power loss or a flipped bit. It uses a copy, so the member is not affected. */
   probe(member: Member, fault: "power loss" | "flipped bit", seed: number): void {
     const { setup, config, history, tracer } = this.#cluster;
-    if (!setup.logFormat || member.ownHistory !== undefined) return;
+    if (!setup.logFormat || member.ownHistory !== undefined || history.limit !== undefined) return;
     tracer?.line(`a copy of the disk of ${member.name} is read after a ${fault}`, { kind: "fault" });
     const disk = member.disk.copy();
     if (fault === "power loss") disk.losePower(seed, member.process?.backend.image);
@@ -88,21 +86,6 @@ export class DiskFaults {
     if (!disk.holds(commitIndex, history.committedTerms[commitIndex])) {
       fail("log-commits-too-much", member, `would start with commit index ${commitIndex} and ${disk.log.describe()}`);
     }
-  }
-
-  /**
-   * Stops a member and gives it back what it has lost without noticing. It has not counted since, so all rules still apply.
-   *
-   * @returns false for a restored sole voter, which may have led meanwhile
-   */
-  undoLoss(member: Member): boolean {
-    const disk = member.isUnaware ? this.#originals.get(member) : member.disk;
-    if (disk === undefined || member.ownHistory !== undefined) return false;
-    this.#cluster.crash(member, 0);
-    disk.incarnation = Math.max(...member.incarnations);
-    member.disk = disk;
-    member.isUnaware = false;
-    return true;
   }
 
   /** Moves the files of a restored sole voter by a copy. It loses nothing, but the copy may hide the restore. */
@@ -119,29 +102,23 @@ export class DiskFaults {
       if (disk.lastIndex === 0 || !this.#canContinueWithout(member)) return;
       // A member that restarted with the configuration from before its promotion would follow the sole voter.
       for (const other of cluster.members) other.disk.backend = other.process?.backend.image ?? other.disk.backend;
-      const shared = sharedTermOf(member, disk, cluster.history.state);
-      const sharedTerm = shared?.term ?? 0;
-      // The original may have lost the end of that term in a crash, after the copy was made.
-      const lastShared = shared === undefined || shared.endIndex === 0 ? disk.lastIndex : shared.endIndex;
+      // The original may have lost the end of its log in a crash, after the copy was made.
+      const sharedIndex = sharedStateOf(stateOfDisk(disk), cluster.history.state).index;
       member.ownHistory = {
         lastWrite: undefined,
-        mayHaveWritten:
-          disk.lastIndex - disk.log.entries.length > lastShared ||
-          disk.log.entries.some(
-            ({ kind, term, index }) => kind !== "empty" && (term > sharedTerm || index > lastShared),
-          ),
-        sharedTerm,
+        mayHaveWritten: disk.log.entries.some(({ kind, index }) => kind !== "empty" && index > sharedIndex),
+        sharedIndex,
         restoredIndex: disk.lastIndex,
         installedAt: disk.backend.installedAt,
       };
     }
     cluster.crash(member, 0);
     cluster.tracer?.line(`the disk of ${member.name} is replaced: ${disk.log.describe()}`, { kind: "fault" });
-    if (!member.isUnaware) this.#originals.set(member, member.disk);
     member.isUnaware ||= !disk.log.endsLike(member.disk.log) || disk.lastIndex !== member.disk.lastIndex;
     // A disk in doubt may lack state, and only its evidence says so.
     member.isUnaware ||= member.disk.evidence === "copied";
     member.recordLoss();
+    this.#cluster.history.ledger.hasLoss = true;
     member.disk = disk;
   }
 
@@ -149,6 +126,7 @@ export class DiskFaults {
     const { setup, members, history } = this.#cluster;
     return (
       setup.recovery &&
+      history.limit === undefined &&
       !member.hasDiverged &&
       history.soleCommitter !== member &&
       members.every(({ ownHistory }) => ownHistory === undefined) &&
@@ -178,11 +156,9 @@ export class DiskFaults {
   }
 }
 
-/** The last term of the member as the sole voter in this backend, as the cluster has it; undefined if it lacks that term. */
-function sharedTermOf({ id }: Member, { backend }: Disk, cluster: MachineState): SoleTerm | undefined {
-  const last = backend.state.soleTerms[Number(id)]?.at(-1);
-  return cluster.soleTerms[Number(id)]?.find(({ incarnation }) => incarnation === last?.incarnation);
-}
+/** The state after all entries on the disk. */
+const stateOfDisk = ({ log, backend }: Disk): MachineState =>
+  log.entries.filter(({ index }) => index > backend.state.index).reduce(applyEntry, backend.state);
 
 /** Whether the member is the sole voter in the backend, and no entry of the log changes that. */
 function startsAsSoleVoter({ id }: Member, disk: Disk): boolean {

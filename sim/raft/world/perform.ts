@@ -169,6 +169,7 @@ function appendOf(raft: Raft, to: MemberId, range: { readonly back: number; read
     entries,
     commitIndex,
     toIncarnation: 0,
+    lineage: raft.lineage,
   };
 }
 

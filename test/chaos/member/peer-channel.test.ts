@@ -20,7 +20,7 @@ function attemptsWithin(periodMs: number, event: "connect" | "close"): number[] 
       dialled.push(socket);
       return { socket, ready: "connect", explain: () => undefined };
     },
-    ...{ greeting: new Uint8Array(), queuedBytesMax: 1, writeTimeoutMs: 5_000 },
+    ...{ greeting: () => new Uint8Array(), queuedBytesMax: 1, writeTimeoutMs: 5_000 },
     ...{ onStatus() {}, onSent() {}, onFailure() {} },
   });
   channel.start();

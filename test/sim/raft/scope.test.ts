@@ -102,14 +102,14 @@ test("a restart ends the wait for a reported log that exists nowhere", () => {
   expect({ broken, limit }).toEqual({ broken: undefined, limit: undefined });
 });
 
-test("a run that reaches a limit of recovery ends, and its trace names the limit", () => {
+test("a run that reaches a limit of recovery continues, and its trace names the limit", () => {
   const plan = JSON.parse(readFileSync(new URL("unheard-change.json", import.meta.url), "utf8"));
   const lines: string[] = [];
   expect(runSteps(raftScope, plan, { trace: (line) => lines.push(line) }).broken).toBeUndefined();
-  expect(lines.at(-1)).toContain("no answer has told n1 of the last membership change");
+  expect(lines.join("\n")).toMatch(/no answer has told n1 of the last membership change\n./);
 });
 
-test("a loss that no member can reveal is undone, and the run continues", () => {
+test("a loss that no member notices counts as a limit only if it costs a write", () => {
   const plan = JSON.parse(readFileSync(new URL("unheard-change.json", import.meta.url), "utf8"));
   const steps = [
     { step: "run", ticks: 15 },
@@ -118,8 +118,10 @@ test("a loss that no member can reveal is undone, and the run continues", () => 
   ];
   const lines: string[] = [];
   const run = runSteps(raftScope, { ...plan, steps }, { trace: (line) => lines.push(line) });
-  expect(run).toMatchObject({ broken: undefined, limit: undefined, lossUndone: true });
-  expect(lines.join("\n")).toMatch(/the loss is undone: .* n1 lost state.* is leader in term/s);
+  expect(run).toMatchObject({ broken: undefined, limit: undefined });
+  expect(lines.join("\n")).toContain("no answer has revealed that n1 lost state");
+  const late = runs.filter(({ limit }) => limit?.startsWith("no answer has revealed"));
+  expect(late.length).toBeGreaterThan(0);
 });
 
 test.each([

@@ -127,7 +127,7 @@ test("faultline bugs names the scope and the rule that find a bug, and its page 
   expect(page).toContain(`faultline bugs vote-granted-before-durable --report ${out}`);
 });
 
-test("runs that end at a limit of recovery or undo a loss are marked and counted", async () => {
+test("runs that reach a limit of recovery are marked and counted", async () => {
   const { runs, stderr } = await faultline("sim --scope raft --seeds 120 --jobs 1 --json");
   const limited = runs.filter(({ limit }) => limit !== undefined);
   const blocked = limited.filter((run) => run.blocked).length;
@@ -135,5 +135,4 @@ test("runs that end at a limit of recovery or undo a loss are marked and counted
   expect(stderr.replace(/\s+/g, " ")).toContain(
     `${limited.length - blocked} may have lost a write or a vote, ${blocked} only blocked the cluster`,
   );
-  expect(stderr).toContain(`undone   ${runs.filter(({ lossUndone }) => lossUndone).length} runs gave`);
 });

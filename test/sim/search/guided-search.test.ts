@@ -53,9 +53,3 @@ test("a scenario fails for a point that no shard reached, once it had enough run
     expect.stringContaining("mine exists to reach b, but none of 120 runs did"),
   ]);
 });
-
-test("the undone losses of shards add up, also if a shard's file lacks the count", () => {
-  const shard = { scopes: [], limits: [], points: [], scenarios: [] };
-  const shards = [{ ...shard, lossUndoneRuns: 2 }, shard, { ...shard, lossUndoneRuns: 3 }];
-  expect(mergeCoverage(shards).lossUndoneRuns).toBe(5);
-});

@@ -1,12 +1,7 @@
 /*
- * Detects a member whose history is not that of its cluster. The histories cannot be joined: entries acknowledged in either
- * are committed there. So the member stops, and refuses each later start (history-record.ts). There are two ways:
- * - A leader contradicts an entry that is committed here. A majority has lost that entry, or has been told to continue
- *   without this member.
- * - A sole voter learns that it has lost state, and may have acknowledged writes since. Its disk was restored from the time
- *   before other members joined. It compares no entries: both histories can have the same index and term for different
- *   entries, and either log may be compacted. It replaces its state by a snapshot only if the answer shows that the cluster
- *   has all of its writes (sole-terms.ts).
+ * A sole voter whose disk was restored from the time before other members joined. It can lead alone next to its cluster,
+ * and so begin a history of its own. Once it hears of the others, it stops if it may have acknowledged writes that they
+ * lack. If their lineage shows that they have all of its writes, a snapshot replaces its state.
  *
  * A sole voter sends only `hello` to a member that has not answered yet. A refusal with its higher term would depose a
  * working leader, and a learner of its configuration may be a voter of the cluster. It reports no commit index to
@@ -16,11 +11,11 @@
  */
 
 import { reached } from "../../coverage/reached.ts";
-import { indexOf, type LogIndex, type MemberId, noTerm } from "../../ids.ts";
+import { indexOf, type LogIndex, type MemberId, noIndex } from "../../ids.ts";
 import { isSameConfiguration, votersOf } from "../cluster-configuration.ts";
-import type { Append, AppliedConfiguration, Entry, HelloReply, RaftMessage, SnapshotChunk } from "../message.ts";
+import { lastSharedIndex } from "../lineage.ts";
+import type { AppliedConfiguration, HelloReply, RaftMessage } from "../message.ts";
 import type { MemberState, OtherHistory } from "./recovery-state.ts";
-import { type SharedPart, sharedPartOf } from "./sole-terms.ts";
 
 /**
  * Asks another member what it knows, if this member is the sole voter. A checking member asks anyway. The question waits
@@ -139,8 +134,9 @@ export const namesOtherVoter = ({ id }: MemberState, { applied }: HelloReply): b
 export function mayLeaveOwnHistory(state: MemberState, reply: HelloReply, other: OtherHistory): boolean {
   const { log, recovery } = state;
   reached("recovery/sole-voter-lost-state");
-  const shared = namesOtherVoter(state, reply) ? reply.soleIncarnations : [];
-  if (!hasWritesAfter(state, sharedPartOf(recovery.soleTermsOf(state.id), shared))) {
+  const held = namesOtherVoter(state, reply) ? reply.log : undefined;
+  const shared = held === undefined ? noIndex : Math.min(held.commitIndex, lastSharedIndex(log.lineage, held.lineage));
+  if (!hasWritesAfter(state, shared)) {
     // The snapshot must end after all of these entries.
     log.commitTo(log.lastIndex);
     return true;
@@ -149,43 +145,11 @@ export function mayLeaveOwnHistory(state: MemberState, reply: HelloReply, other:
   return false;
 }
 
-/** Whether an entry after the shared part is a write, or is compacted and may have been one. */
-function hasWritesAfter({ log, recovery }: MemberState, { term, indexMax }: SharedPart): boolean {
-  for (
-    let index = log.lastIndex;
-    index > indexMax || (log.termAt(index) ?? noTerm) > term;
-    index = indexOf(index - 1)
-  ) {
+/** Whether an entry after that index is a write, or is compacted and may have been one. */
+function hasWritesAfter({ log, recovery }: MemberState, sharedIndex: number): boolean {
+  for (let index = log.lastIndex; index > sharedIndex; index = indexOf(index - 1)) {
     const entry = log.entryAt(index);
     if (entry === undefined || recovery.isWrite(entry)) return true;
   }
   return false;
-}
-
-/** Whether a leader has another entry at a committed index. Every legitimate leader holds all committed entries. */
-export function contradictsCommitted(state: MemberState, { from, prevIndex, prevTerm, entries }: Append): boolean {
-  const { commitIndex } = state.log;
-  // Appends in steady operation begin at the commit index or after it.
-  if (prevIndex > commitIndex) return false;
-  if (contradicts(state, from, { index: prevIndex, term: prevTerm })) return true;
-  for (let position = 0; position < entries.length; position++) {
-    const entry = entries[position] as Entry;
-    if (entry.index > commitIndex) return false;
-    if (contradicts(state, from, entry)) return true;
-  }
-  return false;
-}
-
-/** As {@link contradictsCommitted}, for the last entry of a snapshot. Its earlier entries cannot be compared. */
-export const snapshotContradictsCommitted = (state: MemberState, chunk: SnapshotChunk): boolean =>
-  contradicts(state, chunk.from, { index: chunk.snapshotIndex, term: chunk.snapshotTerm });
-
-/** The terms in a log never decrease, so an entry after the commit index has at least the term of the last committed one. */
-function contradicts(state: MemberState, from: MemberId, { index, term }: Pick<Entry, "index" | "term">): boolean {
-  const { log, recovery } = state;
-  const ownIndex = index < log.commitIndex ? index : log.commitIndex;
-  const ownTerm = log.termAt(ownIndex);
-  if (ownTerm === undefined || term === ownTerm || (index > ownIndex && term > ownTerm)) return false;
-  recovery.divergence ??= { type: "entries", from, index: ownIndex, ownTerm };
-  return true;
 }
