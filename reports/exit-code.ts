@@ -40,15 +40,24 @@ export function throwUnlessViolated(verdict: string, error: unknown): void {
   exitCodeOf(error);
 }
 
-/** Writes the results of a command. Returns undefined after an error that {@link throwUnlessViolated} has printed. */
+/**
+ * Writes the results of a command. After a violation, the first signal does not end the process meanwhile.
+ *
+ * @returns undefined after an error that {@link throwUnlessViolated} has printed
+ */
 export async function afterVerdict<Result>(
   verdict: string,
   write: () => Result | Promise<Result>,
 ): Promise<Result | undefined> {
+  const signals = verdict === "violated" ? (["SIGINT", "SIGTERM"] as const) : [];
+  const goOn = (): void => undefined;
+  for (const signal of signals) process.once(signal, goOn);
   try {
     return await write();
   } catch (error) {
     return void throwUnlessViolated(verdict, error);
+  } finally {
+    for (const signal of signals) process.off(signal, goOn);
   }
 }
 

@@ -45,3 +45,14 @@ test("a SIGINT that has arrived during a callback of I/O is not lost", () => {
     console.log(await unlessInterrupted(() => 1));`);
   expect(stdout).toBe("handled\n1\n");
 });
+
+test.for([
+  ["violated", "SIGINT", null],
+  ["violated", "SIGTERM", null],
+  ["holds", "SIGTERM", "SIGTERM"],
+] as const)("while the page of a run that is %s is written, %s ends the process with %s", ([verdict, sent, ending]) => {
+  const { signal } =
+    runScript(`const { afterVerdict } = await import(new URL("exit-code.js", ${JSON.stringify(module)}));
+    await afterVerdict("${verdict}", () => process.kill(process.pid, "${sent}"));`);
+  expect(signal).toBe(ending);
+});
