@@ -137,19 +137,17 @@ class Campaign {
       this.#cutOff.push(...(await shrinkCauses(this.#list, { ...this.#order, progress: this.#progress })));
     });
     const campaign = this.#judge(wasInterrupted);
-    const { verdict } = campaign.judgement;
     const { page, notes } = this.#writeResults(campaign, runsMs);
     // A shard without any seed has done all that it was asked to do.
     const isIdle = shard !== undefined && campaign.planned === 0 && !campaign.isSearch && !wasInterrupted;
     const hasEndedEarly = this.#error !== undefined || (this.#counts.done < this.#askedRuns && !isTimeUp(signal));
-    const lacksVerdict = isIdle || (hasEndedEarly && verdict !== "violated");
-    if (this.#order.json) this.#json.end(lacksVerdict ? undefined : campaign.judgement, page);
+    if (this.#order.json) this.#json.end(isIdle || hasEndedEarly ? undefined : campaign.judgement, page);
     // `faultline merge` has the commands for the signatures of shards.
     const acceptOf = shard === undefined ? this.#excused?.acceptCommands([this.#out]) : undefined;
     if (isIdle) this.#progress.print([...shown(notes, verbose), "no seed belongs to this shard"]);
     else
       process[text].write(`${shown(linesOfEnding(campaign, { notes, runsMs, page, acceptOf }), verbose).join("\n")}\n`);
-    if (this.#error !== undefined) throwUnlessViolated(verdict, this.#error.thrown);
+    if (this.#error !== undefined) throwUnlessViolated(campaign.judgement.verdict, this.#error.thrown);
     return isIdle ? exitCodes.passed : exitCodeOfJudgement(campaign.judgement);
   }
 
@@ -238,7 +236,7 @@ class Campaign {
     if (added === undefined) return false;
     const { run, directory, error } = added;
     if (isFailure(run)) this.#counts[verdictForCommand(run) === "unknown" ? "undecided" : "failed"] += 1;
-    if (this.#order.json) this.#json.print(run, directory, this.#counts.done >= this.#askedRuns || error !== undefined);
+    if (this.#order.json) this.#json.print(run, directory, this.#counts.done >= this.#askedRuns);
     if (error !== undefined) throw error.thrown;
     const isNew = run.verdict === "violated" && isFailure(run);
     // A job that is killed later must still give this violation to `faultline merge`.

@@ -6,9 +6,8 @@
 import { effortOf } from "../../reports/campaign/budget.ts";
 import { isFailure } from "../../reports/campaign/run-list.ts";
 import { rescheduled } from "../../scenarios/findings/shrink/time-cuts.ts";
-import { withCommands } from "../../scenarios/folder/search/plans.ts";
+import { atNeighbouringPoints } from "../../scenarios/folder/search/schedules.ts";
 import { type AnyPlan, isStepPlan } from "../../scenarios/plan/any-plan.ts";
-import type { PlannedCommands } from "../../scenarios/plan/folder-plan.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
 import type { RunResult } from "../../scenarios/run.ts";
 import { SimRandom } from "../random.ts";
@@ -56,24 +55,14 @@ export async function runKeptPlan<Aborted extends undefined>(
 
 /**
  * Another seed gives other delays and another first leader. `rescheduled` keeps that leader, and moves the plan against the
- * timers of the nodes. The faults of a folder wait for a step with a certain number, which an edit raises or lowers.
+ * timers of the nodes.
  */
 function* furtherSchedulesOf(plan: Plan): Generator<Plan> {
   const random = new SimRandom(plan.seed).fork("schedules");
   for (let round = 1; ; round++) {
     const reseeded = { ...plan, seed: (plan.seed + round) % 2 ** 32 };
-    if (plan.commands === undefined) yield round % 4 === 0 ? rescheduled(plan, random) : reseeded;
-    else {
-      yield* withMovedPoints(plan, plan.commands, round);
-      yield* withMovedPoints(plan, plan.commands, -round);
-      if (round % 2 === 0) yield reseeded;
-    }
+    const ofFolder = atNeighbouringPoints(plan, round);
+    if (ofFolder === undefined) yield round % 4 === 0 ? rescheduled(plan, random) : reseeded;
+    else yield* round % 2 === 0 ? [...ofFolder, reseeded] : ofFolder;
   }
-}
-
-/** Moves the faults of the drivers by so many steps. Empty if there are none, or if one would precede the first step. */
-function withMovedPoints(plan: Plan, { pointFaults }: PlannedCommands, steps: number): Plan[] {
-  const moved = pointFaults.map((it) => (it.during === "drivers" ? { ...it, point: it.point + steps } : it));
-  const isPossible = moved.some(({ during }) => during === "drivers") && moved.every(({ point }) => point >= 1);
-  return isPossible ? [withCommands(plan, { pointFaults: moved })] : [];
 }

@@ -53,7 +53,7 @@ const askersOfPlans = [
   "sim/campaign/try-as-drill.ts",
   "sim/campaign/worker.ts",
   "sim/commands/choose-campaign.ts",
-  "sim/commands/replay-command.ts",
+  "sim/commands/replay-inspection.ts",
   "sim/commands/run-campaign.ts",
   "sim/commands/simulated-trial.ts",
   "sim/commands/simulated-world.ts",
