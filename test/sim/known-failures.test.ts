@@ -93,7 +93,7 @@ test("a large campaign counts the passed runs that it does not list", async () =
   const { out, sim, merge } = project();
   await sim("holds.ts", "--seeds 30000 --shard 1/10000");
   const blob = JSON.parse(readFileSync(join(out, "shard-1-of-10000.json"), "utf8"));
-  expect(blob).toMatchObject({ version: 4, runs: [{ seed: 10_000 }], unlisted: [{ scenario: "mine", runs: 2 }] });
+  expect(blob).toMatchObject({ version: 5, runs: [{ seed: 10_000 }], unlisted: [{ scenario: "mine", runs: 2 }] });
   expect(await merge()).toMatchObject({ runs: 3 });
   expect(readFileSync(join(out, "overview.html"), "utf8")).toContain("3 of 3 runs hold");
   expect(readFileSync(join(out, "junit.xml"), "utf8")).toContain("2 more runs hold");
