@@ -23,7 +23,7 @@ import type { TlsBySide } from "../ports/listeners.ts";
 import { Port } from "../ports/port.ts";
 import { BackendError, DamagedBackend, StartError } from "../start-error.ts";
 import { lockAll, walDirectoryOf } from "./data-directory.ts";
-import { beginIncarnation, readIdentity, type StoredIdentity } from "./identity.ts";
+import { readIdentity, type StoredIdentity } from "./identity.ts";
 
 export interface RepairStart {
   readonly flags: MemberFlags;
@@ -83,7 +83,8 @@ async function fetchBackend(start: RepairStart, identity: StoredIdentity, member
   const checksum = nativeChecksum(log);
   const repair = new BackendRepair({
     memberId,
-    incarnation: beginIncarnation(identity.incarnation),
+    // Not stored, so it must not exceed the number that the next start chooses.
+    incarnation: identity.incarnation + 1,
     config: flags.config,
     segments: readSegments(walDirectoryOf(memberDirectory, flags.walHome)),
     members: known.map((record) => record.memberId),

@@ -159,6 +159,7 @@ test("a damaged sole member refuses, each tool fails, and nothing is lost", asyn
     ["snapshot", "restore", sole.data, "--skip-hash-check", "--data-dir", target],
     ["snapshot", "status", sole.data],
     ["hashkv", sole.data],
+    ["inspect", "keys", sole.data],
     ["defrag", "--data-dir", sole.data],
   ]) {
     const { code, stderr } = await printedBy(() => etcdutl(args));

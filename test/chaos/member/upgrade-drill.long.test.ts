@@ -24,8 +24,8 @@ import { buildRelease } from "../../kit/release.ts";
 import { temporaryFolder } from "../../kit/temporary-folder.ts";
 import { snapshotsReceivedBy } from "./snapshot-counts.ts";
 
-/** 0.5.0 */
-const release = "688305d";
+/** 0.6.0 */
+const release = "d652286";
 // The test relies on a stable leader, also on a busy machine.
 const flags = ["--snapshot-count", "20", "--snapshot-catchup-entries", "5", "--election-timeout", "3000"];
 /** Enough for two compactions of the log. */
