@@ -96,7 +96,7 @@ const ofReplay: Commands = [
   [{ flag: "--verify", in: "verdict.json", shows: /"repeatable"/ }, recorded, withoutInvariants, noShrink, out, json],
   [shrinkRuns, out, verbose],
   [shrinkS, out],
-  [{ flag: "--trace", shows: /^(?:start\+)?[\d.]+ ms /m }],
+  [{ flag: "--trace", shows: /^(?:start\+)?[\d.]+ ms /m }, out],
   [
     { flag: "--until-ms 0", shows: /^(?!.*\n[1-9][\d.]* ms)/s },
     { flag: "--files DIR/files", refusedOn: ["core"], shows: /^files +written/m },
