@@ -50,8 +50,8 @@ export class FileContent {
   }
 
   /** See `PageWriteBack.allocateBlocks`. */
-  allocateBlocks(cause: "rename" | "close"): void {
-    this.#paged.allocateBlocks(cause, this.#cached);
+  allocateBlocks(): void {
+    this.#paged.allocateBlocks(this.#cached);
   }
 
   get size(): number {

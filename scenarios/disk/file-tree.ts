@@ -240,7 +240,7 @@ export class FileTree {
     if (replaced !== undefined && replaced.type !== "directory" && node.type === "directory") return "ENOTDIR";
     if (replaced?.type === "directory" && hasNames(replaced)) return "ENOTEMPTY";
     const takesContent = node.type === "file" && replaced !== undefined;
-    const syncContent = takesContent ? this.#beginWriteBack(node, "rename") : undefined;
+    const syncContent = takesContent ? this.#beginWriteBack(node) : undefined;
     this.#changeNames({ names: [from, { ...to, node }], syncContent });
     return undefined;
   }
@@ -298,7 +298,7 @@ export class FileTree {
         release();
         // This is the second case of `auto_da_alloc`.
         const isReplaced = this.#emptied.delete(file) && file.links > 0 && !isSilent;
-        const syncContent = isReplaced && this.#beginWriteBack(file, "close");
+        const syncContent = isReplaced && this.#beginWriteBack(file);
         if (syncContent) this.#changeNames({ names: [], syncContent });
       },
     };
@@ -318,11 +318,11 @@ export class FileTree {
   }
 
   /** Under posix it only records what ext4 would do, for `PowerLoss.needsPosix`. */
-  #beginWriteBack(file: FileNode, cause: "rename" | "close"): NameChange["syncContent"] {
+  #beginWriteBack(file: FileNode): NameChange["syncContent"] {
     const isExt4 = this.#options.kind === "ext4";
     if (isExt4) this.#options.beforeWriteBack?.(file);
     if (!this.#followsKernel) return isExt4 ? { file, end: file.content.beginSync() } : undefined;
-    file.content.allocateBlocks(cause);
+    file.content.allocateBlocks();
     return undefined;
   }
 
@@ -481,7 +481,7 @@ export class FileTree {
         names: names.map(({ node, ...place }) => ({ ...nodes.placeOf(place), ...(node && { node: nodes.of(node) }) })),
         replaced: replaced?.map((node) => nodes.of(node)),
         attributes: attributes && { ...attributes, node: nodes.of(attributes.node) },
-        syncContent: syncContent && copy.#beginWriteBack(nodes.of(syncContent.file), "close"),
+        syncContent: syncContent && copy.#beginWriteBack(nodes.of(syncContent.file)),
       };
     });
     Object.assign(copy.#journal, this.#journal);

@@ -24,8 +24,8 @@ export const pagesWithin = ({ start, end }: Range): Range => ({ start: nextBorde
 /** A change of the size or the blocks of a file that writes no data. All offsets but `size` are borders of pages. */
 export type LayoutChange =
   | { readonly type: "resize"; readonly size: number }
-  /** ext4 journals the size of an append. With `followsData`, the earlier writes reach the disk before that. */
-  | { readonly type: "grow"; readonly size: number; readonly followsData: boolean }
+  /** ext4 journals the size of an append. Its data can arrive later. */
+  | { readonly type: "grow"; readonly size: number }
   | ({ readonly type: "reserve" } & Range)
   | ({ readonly type: "punch" } & Range)
   /** The rest of the file moves. */

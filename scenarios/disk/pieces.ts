@@ -114,7 +114,6 @@ function piecesOfFile(file: FileNode, firstNumber: number, kind: FileSystemKind)
   /** By the offset of each page, the last pieces that have changed its bytes. */
   const makers = new Map<number, readonly Piece[]>();
   const last: { [Kind in "layout" | "size" | "shift"]?: Piece } = {};
-  let awaited = 0;
   for (const change of unsynced) {
     const { time } = change;
     if (change.type === "page") {
@@ -133,11 +132,9 @@ function piecesOfFile(file: FileNode, firstNumber: number, kind: FileSystemKind)
       ]);
       continue;
     }
-    if (change.type === "grow") {
-      const data = kind === "ext4" && change.followsData ? pieces.slice(awaited) : [];
-      awaited += data.length;
-      last.size = add({ type: "size", end: change.size, isJournaled: true }, time, [last.size, last.layout, ...data]);
-    } else last.layout = add({ type: "layout", change }, time, [last.layout]);
+    if (change.type === "grow")
+      last.size = add({ type: "size", end: change.size, isJournaled: true }, time, [last.size, last.layout]);
+    else last.layout = add({ type: "layout", change }, time, [last.layout]);
     if (last.layout !== undefined && change.type === "shift") last.shift = last.layout;
     if (last.layout !== undefined && change.type === "resize" && change.size < pages.size) {
       const start = pageStartOf(change.size);

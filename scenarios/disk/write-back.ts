@@ -135,18 +135,16 @@ export class PageWriteBack implements WriteBack {
 
   /**
    * As `auto_da_alloc`: if a page has no block yet, ext4 begins a write-back, and journals the size. A commit does not
-   * wait for that data. The model assumes that it arrives in time after a close, unless a rename follows.
+   * wait for that data, so a later rename can survive without it.
    */
-  allocateBlocks(cause: "rename" | "close", cached: Pages): void {
+  allocateBlocks(cached: Pages): void {
     const blocks = new Extents(this.#keepsBlocks ? this.durable.blocks : undefined);
     let isDelayed = false;
-    for (const [position, change] of this.#unsynced.entries()) {
+    for (const change of this.#unsynced) {
       if (change.type === "reserve") blocks.add(change);
       else if (isPage(change)) isDelayed ||= blocks.gapsIn(change).length > 0;
-      else if (change.type === "grow" && cause === "rename" && change.time > this.#journal.committed)
-        this.#unsynced[position] = { ...change, followsData: false };
     }
-    if (isDelayed) this.add({ type: "grow", size: cached.size, followsData: cause === "close" }, cached);
+    if (isDelayed) this.add({ type: "grow", size: cached.size }, cached);
   }
 
   /** The file still has each block that it has on the disk. */
@@ -166,7 +164,7 @@ export class PageWriteBack implements WriteBack {
     } else {
       // An append that ends in the last block needs no allocation, so ext4 journals its size at once.
       if (this.#journal.takesEarlySizes && change.isAppend && this.#keepsBlocks && this.durable.pageAt(change.end - 1))
-        this.#unsynced.push({ type: "grow", time, size: change.end, followsData: false });
+        this.#unsynced.push({ type: "grow", time, size: change.end });
       const written = { start: change.offset, end: change.end };
       let start = pageStartOf(change.offset);
       for (const bytes of change.pages) {
@@ -242,8 +240,6 @@ export class PageWriteBack implements WriteBack {
         this.#storeWhole(change);
       } else {
         journal.committed = Math.max(journal.committed, change.time);
-        if (change.type === "grow" && change.followsData && this.#fileSystem === "ext4")
-          for (const version of left.splice(0).filter(isPage)) this.#storeWhole(version);
         durable.change(change);
         const onlyAdds =
           change.type === "grow" || change.type === "reserve" || (change.type === "resize" && change.size >= leftEnd);

@@ -20,6 +20,7 @@ const hasOnlyRemoval = (it: SmallDisk) => !it.find("b") && lacksNew(it);
 const isMixed = ({ has }: SmallDisk) => has("db", "o") && has("db", "N");
 const replace = (it: SmallDisk) => it.put("t", "new").sync("t").move("t", "a");
 const replaceUnsynced = (it: SmallDisk) => it.put("t", "new").close("t").move("t", "a").sync(".");
+const rewrite = (it: SmallDisk) => it.truncate("a", 0).put("a", "new").close("a");
 
 const cases: { readonly [name: string]: Case } = {
   "safe-replace": ["none", (it) => replace(it).sync("."), lacksNew],
@@ -39,11 +40,9 @@ const cases: { readonly [name: string]: Case } = {
   "replace-reserved": ["ext4", (it) => replaceUnsynced(it.reserve("t", 3)), isNeither],
   "replace-reused": ["ext4", (it) => replaceUnsynced(it.put("t", "xxx").syncAll()), (it) => it.text("a") === "xxx"],
   "replace-truncated": ["ext4", (it) => replaceUnsynced(it.truncate("t", 0)), isNeither],
-  "rewrite-then-remove": [
-    "posix",
-    (it) => it.truncate("a", 0).put("a", "new").close("a").remove("b").sync("."),
-    hasOnlyRemoval,
-  ],
+  "rewrite-then-remove": ["ext4", (it) => rewrite(it).remove("b").sync("."), hasOnlyRemoval],
+  "rewrite-then-rename": ["ext4", (it) => rewrite(it).move("b", "c"), hasOnlyRemoval],
+  "synced-rewrite-then-rename": ["none", (it) => rewrite(it).sync("a").move("b", "c"), hasOnlyRemoval],
   "zero-tail": ["ext4", (it) => it.append("a", "new"), (it) => it.text("a") === "old\0\0\0"],
   "sync-of-other-file": ["ext4", (it) => replace(it).sync("b"), lacksNew],
   "sync-of-renamed-file": ["posix", (it) => replace(it).sync("a"), lacksNew],

@@ -10,13 +10,14 @@ import { onlyCrashes, searched } from "./folders.ts";
 
 const folder = join(import.meta.dirname, "litmus");
 const good = [
-  ...["safe-replace", "safe-append", "new-file-synced", "rewrite-then-remove", "name-order"],
+  ...["safe-replace", "safe-append", "new-file-synced", "name-order"],
   ...["short-and-removed", "replace-by-nothing", "sync-of-renamed-file"],
 ];
 const bad = [
   ...["create-rename", "no-directory-sync", "append-then-remove", "commit-record", "replace-quickly"],
   ...["replace-reserved", "replace-reused", "zero-tail", "zero-page", "sync-of-other-file", "mode"],
   ...["datasync-of-renamed-file", "two-appends", "two-overwrites", "torn-append", "torn-overwrite", "lost-middle"],
+  "rewrite-then-remove",
 ];
 const cases = [...good.map((name) => [name, "good"] as const), ...bad.map((name) => [name, "bad"] as const)];
 /** On a real disk, a race between a write-back and a commit decides these. */
