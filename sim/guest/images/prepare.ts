@@ -18,7 +18,7 @@ import { unpack } from "./unpack.ts";
 export interface WantedImage {
   readonly service: string;
   readonly name: string;
-  /** The compose file builds it, so no message advises a pull. */
+  /** The compose file builds it, so no message advises a pull, and a saved copy must equal the last build. */
   readonly isBuilt?: boolean | undefined;
 }
 
@@ -112,8 +112,11 @@ async function digestOf(
     return imageFromEngine(name, preparation);
   }
   const { path, manifest } = runnableOf(found, preparation.platform);
-  if (isBuilt)
-    preparation.onNote(`${name} comes from ${path}, and not from your last build; save it again after each build`);
+  const built = isBuilt ? await imageFromEngine(name, preparation) : undefined;
+  if (typeof built === "string" && built !== manifest.digest)
+    throw new BuildError(
+      `${path} differs from the last build on this computer. To test that build, move this copy out of images/. To test the copy, run docker load -i ${shellWord(path)}, or the same with podman`,
+    );
   if (!isCached(manifest.digest))
     await within(path, async () => unpack(name, manifest, await membersOf(path), preparation));
   return manifest.digest;

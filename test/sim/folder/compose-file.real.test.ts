@@ -181,7 +181,7 @@ describe.skipIf(whyNoImages() ?? whyNotNative())("a compose file", () => {
     const check = new CommandCheck(crashTest, { faults: [] });
     check.noteHang("anytime_a");
     expect(check.result(undefined).violations[0]?.remedy).toMatch(/3-node.yml, give that file to --target; /);
-    expect(printed).toMatch(/typo does not exist.*not from your last build.*3-node.yml is not used/s);
+    expect(printed).toMatch(/typo does not exist.*3-node.yml is not used/s);
   });
 
   test("leaves results and logs out of the hash of a mounted project", async () => {

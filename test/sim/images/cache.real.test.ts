@@ -118,6 +118,21 @@ test("an engine saves an image once, and again after a build", async () => {
   expect(readFileSync(join(folder, "calls"), "utf8")).toBe("image\nsave\nimage\nimage\nsave\n");
 });
 
+test("a saved image of a built service must equal the last build, if an engine has one", async () => {
+  const saved = folderWith(archiveOf("1"));
+  const built = () => prepared(saved, "app", { wanted: [{ service: "web", name: "app", isBuilt: true }] });
+  const engine = mockTools({ podman: 'if [ $1 = save ]; then cp $4 "$3"; else cat id; fi' });
+  const build = (version: string): void => {
+    writeFileSync(join(engine, "id"), digestOf(version));
+    writeFileSync(join(engine, digestOf(version)), archiveOf(version));
+  };
+  expect((await built()).files).toEqual(["a=1"]);
+  build("1");
+  expect((await built()).files).toEqual(["a=1"]);
+  build("2");
+  await expect(built()).rejects.toThrow(/app.tar differs from the last build.*move this copy/);
+});
+
 test.each([
   ["echo no space >&2; exit 1", /service web .*podman: no space.*podman save -o \S+app.tar app:latest/s],
   ['head -c 2000000 /dev/zero >"$3.part"; exec sleep 600', /service web .*more than 0.001 GB/],
