@@ -22,7 +22,6 @@ import { linesOfCoverage } from "../explain/campaign/coverage.ts";
 import { linesOfCause, linesOfFailingCause } from "../explain/campaign/entry-text.ts";
 import { countOfDoubts, linesOfDoubts } from "../explain/doubt-text.ts";
 import { hasRecord, linesOfRecord } from "../explain/drill-record.ts";
-import { unjudgedText } from "../explain/excused-text.ts";
 import { explanationOf, shortened } from "../explain/explanation.ts";
 import { linesOfHeld } from "../explain/held-text.ts";
 import { linesOfImpacts } from "../explain/impact-table.ts";
@@ -150,7 +149,7 @@ const namedFailuresMax = 3;
 
 function verdictLineOf(campaign: JudgedCampaign, ending: Ending): string {
   const names = firstNames(failureNamesOf(campaign), namedFailuresMax);
-  return `${campaign.judgement.verdict.padEnd(8)} ${figuresOf(campaign, ending)}${names && `: ${names}`}${unjudgedText(campaign.judgement.account)}`;
+  return `${campaign.judgement.verdict.padEnd(8)} ${figuresOf(campaign, ending)}${names && `: ${names}`}`;
 }
 
 /** For example "12 runs, 3 failed, 1 excused, in 14.0 s (1.17 s for each)". */

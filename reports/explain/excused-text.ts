@@ -28,11 +28,3 @@ export function linesOfExcusedFailures({ excusedFailures = [] }: Result): Line[]
     ...details(rest.flat()),
   ];
 }
-
-/** The end of the line of a verdict. Empty if each failure was judged. */
-export function unjudgedText({ excusedFailures = [] }: Result): string {
-  const { length } = excusedFailures.filter(({ isUnjudged }) => isUnjudged);
-  return length === 0
-    ? ""
-    : `; ${amountText(length, "excused failure")} ${length === 1 ? "was" : "were"} not judged: name the honest errors with --allow-error`;
-}

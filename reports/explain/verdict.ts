@@ -18,7 +18,6 @@ import { exitCodes } from "../exit-code.ts";
 import { amountText, durationText } from "../html.ts";
 import { callCountOf } from "./account-text.ts";
 import { countOfDoubts } from "./doubt-text.ts";
-import { unjudgedText } from "./excused-text.ts";
 import { row } from "./screen.ts";
 
 /** Only "holds" passes; "unknown" fails. */
@@ -134,5 +133,5 @@ export function headlineOf(run: Omit<RunResult, "plan" | "history">, word: strin
     run.unavailableMs === undefined
       ? ""
       : `, longest time without an acknowledged write ${durationText(run.unavailableMs)}`;
-  return `${word.padEnd(8)} ${run.scenario} ${origin}${run.varied && !ranCommands(run) ? ", varied," : ""} on ${run.target}: ${size}${[...countOfDoubts(run), durationText(run.wallMs)].join(", ")}${gap}${unjudgedText(run)}`;
+  return `${word.padEnd(8)} ${run.scenario} ${origin}${run.varied && !ranCommands(run) ? ", varied," : ""} on ${run.target}: ${size}${[...countOfDoubts(run), durationText(run.wallMs)].join(", ")}${gap}`;
 }

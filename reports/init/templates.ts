@@ -7,11 +7,8 @@ import { join } from "node:path";
 
 const root = join(import.meta.dirname, import.meta.url.endsWith(".js") ? "../../.." : "../..");
 
-const strictSetting = "# A failure that may or may not be a bug makes the verdict unknown.\nstrict=true\n";
-
 /** The files of a first crash test, by name. Its commands need only sh and coreutils, and hold under all faults. */
 export const folderTemplate = {
-  ".env": strictSetting,
   first_create: `#!/bin/sh -e
 # Prepares the data in the working directory, /data. No fault hits this command.
 echo 0 >counter
@@ -38,7 +35,7 @@ done
 
 /** The files of a first test of services, by name. They need Redis. */
 export const servicesTemplate = {
-  ".env": `${strictSetting}# Redis can need a manual repair after these faults.\nexcept=redis.failedSync+redis.powerLoss\n`,
+  ".env": "# Redis can need a manual repair after these faults.\nexcept=redis.failedSync+redis.powerLoss\n",
   Procfile: `# Each line starts a service, and its name becomes a host name. $TEST_DIR is this folder.
 # A service must stay in the foreground and listen on 0.0.0.0.
 redis: exec redis-server --protected-mode no --appendonly yes --appendfsync always

@@ -43,10 +43,10 @@ export function accountSection(account: Account, tiles: readonly Tile[] = [], la
 }
 
 function excusedTable({ excusedFailures = [] }: Account): string {
-  const rows = excusedFailures.map(({ test, location, error, fault, by, isUnjudged, runs, replay }) => [
+  const rows = excusedFailures.map(({ test, location, error, fault, by, runs, replay }) => [
     countText(runs),
     `<b>${escapeHtml(test)}</b>${location ? ` at ${escapeHtml(location)}` : ""}: ${escapeHtml(error)}${replay ? `<br><code>${escapeHtml(replay)}</code>` : ""}`,
-    `${escapeHtml(by)}${isUnjudged ? ', <span class="word unknown">not judged</span>' : ""}${fault ? `<br>${runs > 1 ? "for example " : ""}${escapeHtml(fault)}` : ""}`,
+    `${escapeHtml(by)}${fault ? `<br>${runs > 1 ? "for example " : ""}${escapeHtml(fault)}` : ""}`,
   ]);
   return rows.length === 0
     ? ""

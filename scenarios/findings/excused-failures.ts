@@ -1,5 +1,5 @@
 /*
- * The failed tests of a suite that are no findings. A result lists them, because one may be a wrong answer after all.
+ * The failed tests of a suite that are no findings. A result lists them.
  */
 
 import { compareText } from "../history/operations.ts";
@@ -16,20 +16,19 @@ export interface ExcusedFailure {
   readonly isAssertion: boolean;
   /** Its excuse, as in the field `excused`. */
   readonly by: string;
-  /** A broken request excuses it, but nothing shows whether the application has reported that honestly. */
-  readonly isUnjudged: boolean;
   readonly runs: number;
   /** The command line that repeats one of those runs. */
   readonly replay?: string;
 }
 
-/** Leaves out generated names, times and addresses. Small numbers stay, because a 404 is no 503. */
-export function keyOfExcused({ test, location = "", error, isAssertion, isUnjudged }: ExcusedFailure): string {
-  const words = error.replace(/\w+(?:[.:-]\w+)*/g, (word) =>
-    word.length > 3 && /\d/.test(word) && !/^\D+\d{3}$/.test(word) ? "" : word,
+/** Replaces generated names, times and addresses with "…". Small numbers stay, because a 404 is no 503. */
+export const withoutIds = (error: string): string =>
+  error.replace(/\w+(?:[.:-]\w+)*/g, (word) =>
+    word.length > 3 && /\d/.test(word) && !/^\D+\d{3}$/.test(word) ? "…" : word,
   );
-  return [isAssertion ? `${test} ${location}` : "", words, isUnjudged].join("\n");
-}
+
+export const keyOfExcused = ({ test, location = "", error, isAssertion }: ExcusedFailure): string =>
+  [isAssertion ? `${test} ${location}` : "", withoutIds(error)].join("\n");
 
 /** Adds up equal failures. Assertions come first. Then rare failures do, because most faults cause the same honest error. */
 export function sumExcusedFailures(all: readonly ExcusedFailure[]): ExcusedFailure[] {
@@ -41,10 +40,7 @@ export function sumExcusedFailures(all: readonly ExcusedFailure[]): ExcusedFailu
   }
   return [...sums.values()].sort(
     (a, b) =>
-      Number(b.isAssertion) - Number(a.isAssertion) ||
-      Number(b.isUnjudged) - Number(a.isUnjudged) ||
-      a.runs - b.runs ||
-      compareText(keyOfExcused(a), keyOfExcused(b)),
+      Number(b.isAssertion) - Number(a.isAssertion) || a.runs - b.runs || compareText(keyOfExcused(a), keyOfExcused(b)),
   );
 }
 

@@ -13,11 +13,9 @@ export interface FolderSettings {
   readonly variables: { readonly [name: string]: string };
   /** See except.ts. */
   readonly except: readonly string[];
-  /** A doubt makes the verdict unknown. */
-  readonly isStrict?: true | undefined;
   /** The drivers are ordinary tests, which expect success. See suite/. */
   readonly isSuite?: true;
-  /** A regular expression for the errors with which an interrupted test of a suite may fail. Absent: any error. */
+  /** A regular expression for the errors with which an interrupted test of a suite may fail. Absent: see suite/errors.ts. */
   readonly allowError?: string | undefined;
   /** The services whose disks get faults. Absent: all. */
   readonly disks?: readonly string[];
@@ -40,7 +38,6 @@ export interface FolderSettings {
 }
 
 const choices = {
-  strict: ["true", "false"],
   driver: ["suite"],
   checks: ["shared", "separate"],
   localhost: ["shared", "separate"],
@@ -70,7 +67,10 @@ export function readSettings(
   given: { readonly [name: string]: string },
   services: readonly string[],
 ): FolderSettings | { readonly problem: string } {
-  const { except: list, commandMs = "600000", startMs = "5000", stopMs, ...others } = given;
+  // The folders that `init` and `test --keep` have stored up to 0.6.0 have strict=true.
+  const { except: list, commandMs = "600000", startMs = "5000", stopMs, strict = "true", ...others } = given;
+  if (strict !== "true")
+    return { problem: `strict=${strict} is not possible, because a doubt never holds; remove that setting` };
   const variables = Object.fromEntries(Object.entries(others).filter(([name]) => !settingNames.includes(name)));
   const unknown = Object.keys(variables).find((name) => !isVariableName(name));
   if (unknown !== undefined) {
@@ -128,7 +128,6 @@ export function readSettings(
     ...(driver && { isSuite: true }),
     ...(allowError && { allowError }),
     ...(disks && { disks }),
-    ...(given["strict"] === "true" && { isStrict: true }),
     ...(given["checks"] && { checks: given["checks"] }),
     ...(given["localhost"] === "shared" && { sharesLocalhost: true }),
     ...(lengths && { outageMs: lengths.map(Number) }),

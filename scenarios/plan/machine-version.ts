@@ -26,7 +26,7 @@
  *    Native programs have pseudo-terminals, process titles, names for ::1, and files for routes, links and CPU features.
  *    Their devices have numbers, and /proc/net lists their sockets outside containers too. Processes have the file `smaps`.
  *    Containers publish their ports on the machine of the commands. All machines share the files of common mounts, and a
- *    volume inside another mount has the files of the image. In a strict folder, a container obeys its key `restart`.
+ *    volume inside another mount has the files of the image. A container obeys its key `restart`.
  *    The command of `faultline crash` has a writable view of the real files, in place of a copy of some.
  *    A dynamic loader reads 0 from the counter of the processor, and gets its random bytes when it has set up its thread.
  * 6. A plain call of `fetch` by the client of a store takes fewer promise jobs, and writes its body in the same tick.

@@ -123,7 +123,7 @@ export async function drillOne(plan: Plan, options: DrillOptions, onFinalReads?:
   };
   const flush = setInterval(() => record(() => history.flush()), 100);
   try {
-    const { failure: clusterFailure, ...checked } = await runOrFail({
+    const { failure: clusterFailure, ...checked } = await runWithControls({
       plan,
       target,
       ...machine,
@@ -203,6 +203,14 @@ async function explained(run: RunResult, directory: string | undefined): Promise
   if (directory === undefined && passes(run)) return summaryOf(run);
   const { history, ...rest } = run;
   return callWithHistory<Explain>("page-worker", [history, rest, directory]);
+}
+
+/** A control run leaves only its logs. */
+async function runWithControls(options: Parameters<typeof runDrill>[0]): ReturnType<typeof runOrFail> {
+  const result = await runOrFail(options);
+  const control = (plan: Plan): Promise<RunResult> =>
+    runOrFail({ ...options, plan, sink: () => undefined, logFileOf: (name) => `${options.logFileOf(name)}.control` });
+  return options.target.withControls?.(result, control) ?? result;
 }
 
 /** Runs the plan. If the cluster does not start, the result has no history and says why. */

@@ -78,6 +78,8 @@ export interface Target extends Fitting {
    * nothing; its last run then has the verdict.
    */
   survey?(drill: (plan: Plan) => Promise<RunResult>, world: WorldProfile): Promise<Planner | undefined>;
+  /** Follows each run. Returns its result without the failures that further runs explain. */
+  withControls?(result: RunResult, drill: (plan: Plan) => Promise<RunResult>): Promise<RunResult>;
   /** For `--dry-run`: the commands that these plans can run on its nodes. */
   commandLines?(plans: readonly Plan[]): readonly string[];
   /** Checks that its nodes are fit for these plans, and changes nothing. @returns what it has checked @throws ClusterError */

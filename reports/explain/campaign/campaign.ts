@@ -8,7 +8,6 @@ import { type Counts, sumCounts } from "../../../scenarios/findings/tally.ts";
 import { amountText, countText } from "../../html.ts";
 import { type OfScenario, shownCheckName, shownChecksOf } from "../check-names.ts";
 import { countOfDoubts } from "../doubt-text.ts";
-import { unjudgedText } from "../excused-text.ts";
 import { type ExplainedSummary, explanationOf } from "../explanation.ts";
 import { groupBy } from "../groups.ts";
 import { type Cause, causesOf, type ListedRun } from "./causes.ts";
@@ -75,7 +74,7 @@ export function heldRunsOf({ runs, unlisted = [], judgement }: JudgedCampaign): 
 export function tallyText({
   planned = 0,
   wasInterrupted,
-  judgement: { holding, expected, total, failed, excuses, untested, account },
+  judgement: { holding, expected, total, failed, excuses, untested },
 }: JudgedCampaign): string {
   const known = [...excuses.keys()].filter(({ verdict }) => verdict === "violated").length;
   const unknown = excuses.size - known + failed.filter(({ verdict }) => verdict === "unknown").length;
@@ -87,7 +86,5 @@ export function tallyText({
     ...(unknown === 0 ? [] : [`${countText(unknown)} unknown`]),
     ...countOfDoubts({ untested }),
     ...(wasInterrupted ? ["interrupted"] : []),
-  ]
-    .join(", ")
-    .concat(unjudgedText(account));
+  ].join(", ");
 }

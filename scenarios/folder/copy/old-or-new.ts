@@ -6,7 +6,7 @@
 import { counted } from "../../../core/text.ts";
 import type { Violation } from "../../check/verdict.ts";
 import { pageBytes } from "../../disk/pages.ts";
-import type { Untested } from "../../findings/untested.ts";
+import { doubtOf, type Untested } from "../../findings/untested.ts";
 import { printable } from "../../log/identity.ts";
 import { type Changes, changedPaths, type Reference, type Version, type Versions } from "./reference.ts";
 
@@ -37,8 +37,6 @@ export interface Compared {
   readonly doubt?: string | undefined;
   /** The possible damage behind that doubt. */
   readonly suspected?: readonly Damage[];
-  /** The differences that are probably harmless. Each is a doubt. */
-  readonly plausible?: readonly Pick<Untested, "name" | "reason">[];
   /** Why a file that is neither old nor new is no damage. */
   readonly excuse?: string;
 }
@@ -54,7 +52,7 @@ const gapReasons = {
   ignored: "it is ignored, or belongs to a cache or an installed package; --include compares it too",
   likelyCache: "its path suggests a cache, a log or a temporary file; if it is data, --include compares it too",
   varying:
-    "its result depends on the time or on random numbers, so only its size and its separators count after a disk error",
+    "its result depends on the time or on random numbers, so only a missing part proves damage after a disk error",
 };
 
 const errorPath =
@@ -87,7 +85,8 @@ export function comparisonOf(runs: {
 export function compareFiles(comparison: Comparison, claimsSuccess: boolean): Compared {
   const { old, reference, other } = comparison;
   const exact = new Rules(comparison, "exact");
-  const different = new Set([...changedPaths(old, reference.files), ...reference.successors.keys()]);
+  const withNewMode = [...reference.files].flatMap(([path, { mode }]) => (mode === old.get(path)?.mode ? [] : path));
+  const different = new Set([...changedPaths(old, reference.files), ...reference.successors.keys(), ...withNewMode]);
   // An empty file, such as a lock, has nothing to lose.
   const rewritten = [...(reference.rewritten ?? [])].filter((path) => old.get(path)?.sizeBytes !== 0);
   const changed = [...new Set([...different, ...rewritten])];
@@ -103,10 +102,9 @@ export function compareFiles(comparison: Comparison, claimsSuccess: boolean): Co
   ];
   const apply = (rules: Rules) => applyRules(rules, { comparison, compared, results, claimsSuccess });
   const differences = apply(exact);
-  // Most runs meet the strictest standard, and so meet the others too.
+  // Most runs meet the stricter standard, and so meet the other too.
   const isClean = differences.damages.length + differences.omitted.length === 0 && !differences.needsBackup;
-  const by = (standard: Standard) => (isClean ? differences : apply(new Rules(comparison, standard)));
-  const { damages, omitted, needsBackup } = by("proven");
+  const { damages, omitted, needsBackup } = isClean ? differences : apply(new Rules(comparison, "proven"));
   const [gap] = untested;
   const proven = {
     damages,
@@ -115,26 +113,22 @@ export function compareFiles(comparison: Comparison, claimsSuccess: boolean): Co
     ...(compared.length === 0 && { doubt: gap ? `the command changes only ${gap.name}: ${gap.reason}` : noChange }),
   };
   if (damages.length > 0) return proven;
-  const suspected = by("possible").damages;
-  if (suspected.length > 0) return { ...proven, suspected, doubt: undecided };
-  const plausible = [
-    ...differences.damages.map((it, position) => ({
-      name: `${it.identity} has other contents after a disk error`,
-      reason: exact.isOfErrorPath(differences.lost[position]) ? errorPath : undecided,
-    })),
-    ...omitted
-      .slice(0, 1)
-      .map((it) => ({ name: `${printable(it)} is not new after a disk error`, reason: optionalWrite })),
-  ];
-  return { ...proven, plausible };
+  if (differences.damages.length > 0) {
+    const doubt = differences.lost.some((path) => exact.isOfErrorPath(path)) ? errorPath : undecided;
+    return { ...proven, suspected: differences.damages, doubt };
+  }
+  const doubts = omitted
+    .slice(0, 1)
+    .map((it) => doubtOf(`${printable(it)} is not new after a disk error`, optionalWrite));
+  return { ...proven, untested: [...untested, ...doubts] };
 }
 
 /** The reason and the remedy for each difference that may or may not be damage. */
 export const undecided =
   "Faultline cannot tell whether that is damage, because a result may vary from run to run, or a removed file may be obsolete; give --check a command that verifies your data";
 
-/** Which damage counts. "possible" adds guessed successors and varying contents of another form, and "exact" all others. */
-type Standard = "proven" | "possible" | "exact";
+/** Which damage counts. "exact" adds guessed successors, and all other contents of a file that varies. */
+type Standard = "proven" | "exact";
 
 interface Case {
   readonly comparison: Comparison;
@@ -148,9 +142,13 @@ interface Case {
 function applyRules(rules: Rules, { comparison, compared, results, claimsSuccess }: Case) {
   const { old, now, absolutePathOf = (path) => path } = comparison;
   const broken = changedPaths(now, old).filter((path) => !rules.kindOf(path).exemption && rules.isBroken(path));
-  const lost = broken.filter((path) => !rules.hasBackup(path));
+  const unsaved = broken.filter((path) => !rules.hasBackup(path));
+  // No backup makes up for a mode.
+  const exposed = [...old.keys()].filter((path) => !rules.kindOf(path).exemption && rules.isExposed(path));
+  const lost = [...new Set([...unsaved, ...exposed])];
   // A loss makes the result wrong too, and is the same bug.
-  const unfinished = claimsSuccess && lost.length === 0 ? results.filter((path) => !rules.isNew(path)) : [];
+  const unfinished =
+    claimsSuccess && lost.length === 0 ? results.filter((path) => !rules.isNew(path) || rules.isTooOpen(path)) : [];
   // Beside its work, a tool may keep notes in the home, such as the time of its last start, and rightly ignore their errors.
   const ranks = new Map(results.map((path) => [path, !rules.kindOf(path).isOutside ? 0 : old.has(path) ? 1 : 2]));
   const rankOfWork = [...ranks.values()].reduce((a, b) => Math.min(a, b), 2);
@@ -178,7 +176,7 @@ function applyRules(rules: Rules, { comparison, compared, results, claimsSuccess
       text: `${damage.text}; it is one of ${count} changed files ${identity === "*" ? "without an extension" : identity}`,
     };
   });
-  return { damages, lost, omitted, needsBackup: lost.length < broken.length };
+  return { damages, lost, omitted, needsBackup: unsaved.length < broken.length };
 }
 
 /**
@@ -216,6 +214,9 @@ function groupsAmong(paths: readonly string[]): (path: string) => { pattern: str
 }
 
 const bytesOf = ({ sizeBytes }: Version): string => counted(sizeBytes, "byte");
+const modeOf = (version: Version | undefined): string => version?.mode?.toString(8).padStart(3, "0") ?? "no file";
+/** The owner can change a mode at any time, so only the permissions of the group and of others count. */
+const grantsMore = (mode = 0, allowed = 0o777): boolean => (mode & ~allowed & 0o077) !== 0;
 
 const lastNameOf = (path: string): string => path.slice(path.lastIndexOf("/") + 1);
 /** As a.txt.bak, a.txt~ and old/a.txt are named after a.txt. */
@@ -250,19 +251,31 @@ class Rules {
     const [wanted, second, present] = [reference.files.get(path), other?.get(path), now.get(path)];
     if (present?.hash === wanted?.hash || (wanted?.isSealed && present?.isSealed)) return true;
     if (!this.varies(path) || this.#standard === "exact") return false;
-    if (other === undefined && this.#standard === "possible") return false;
     if (wanted === undefined) return true;
-    const isComplete = (it: Version): boolean =>
-      completenessOf(it, [wanted, second ?? wanted]) ?? this.#standard === "proven";
+    const isComplete = (it: Version): boolean => !isCutOff(it, [wanted, second ?? wanted]);
     if (present !== undefined) return present.hash !== old.get(path)?.hash && isComplete(present);
     // If the name varies too, any unexpected file can be this one.
     return second === undefined && this.#written.some(([name, it]) => !reference.files.has(name) && isComplete(it));
   }
 
+  /** Whether the file grants a permission that it lacks after a run without faults. */
+  isTooOpen(path: string): boolean {
+    const { reference, now } = this.#files;
+    return grantsMore(now.get(path)?.mode, reference.files.get(path)?.mode);
+  }
+
+  /** Whether an existing file has contents, and grants a permission that it has neither before nor after the command. */
+  isExposed(path: string): boolean {
+    const { old, reference, now } = this.#files;
+    const [before, present] = [old.get(path)?.mode, now.get(path)];
+    if (before === undefined || !present?.sizeBytes) return false;
+    return grantsMore(present.mode, before | (reference.files.get(path)?.mode ?? 0));
+  }
+
   /** Whether only this run has replaced the file, and has done so safely. An empty file is a loss in any case. */
-  isOfErrorPath(path: string | undefined): boolean {
+  isOfErrorPath(path: string): boolean {
     const { old, reference, now, publishedHashOf } = this.#files;
-    if (path === undefined || reference.rewritten?.has(path) || !now.get(path)?.sizeBytes) return false;
+    if (reference.rewritten?.has(path) || !now.get(path)?.sizeBytes) return false;
     return old.get(path)?.hash === reference.files.get(path)?.hash && now.get(path)?.hash === publishedHashOf?.(path);
   }
 
@@ -282,6 +295,11 @@ class Rules {
     const { old, reference, now } = this.#files;
     const successor = this.#incompleteSuccessorOf(path);
     const ending = claimsSuccess ? ", and the command exits with 0" : "";
+    if (this.isExposed(path))
+      return {
+        text: `${this.sizesOf(path)}${ending}`,
+        remedy: "give the temporary file its mode before you write to it, and before you rename it",
+      };
     if (successor !== undefined)
       return {
         text: `${this.sizesOf(path)}, while ${this.sizesOf(successor)}${ending}`,
@@ -308,6 +326,8 @@ class Rules {
   sizesOf(path: string): string {
     const { old, reference, now } = this.#files;
     const [before, wanted, present] = [old.get(path), reference.files.get(path), now.get(path)];
+    if (this.isExposed(path) || (this.isTooOpen(path) && this.isNew(path)))
+      return `${printable(path)} has the mode ${modeOf(present)} (old: ${modeOf(before)}, new: ${modeOf(wanted)})`;
     const isWrong =
       present?.hash !== wanted?.hash && [before, wanted].some((it) => it?.sizeBytes === present?.sizeBytes);
     const contents = present?.hash === before?.hash ? " with the old contents" : isWrong ? " with wrong contents" : "";
@@ -344,12 +364,9 @@ class Rules {
   }
 }
 
-/** Compares a varying file with what two runs without faults have in common. Undefined if that decides nothing. */
-function completenessOf(present: Version, [one, other]: readonly [Version, Version]): boolean | undefined {
+/** Compares a varying file with two runs without faults. A disk error leaves it empty, or ends it with a page or a part. */
+function isCutOff(present: Version, [one, other]: readonly [Version, Version]): boolean {
   const lacksParts = one.separators === other.separators && (present.separators ?? 0) < (one.separators ?? 0);
-  // A disk error leaves a file empty, or cuts it off at the end of a page.
-  if (present.sizeBytes < Math.min(one.sizeBytes, other.sizeBytes))
-    return lacksParts || present.sizeBytes % pageBytes === 0 ? false : undefined;
-  const agreeIn = (measure: keyof Version): boolean => [one, other].every((it) => it[measure] === present[measure]);
-  return !lacksParts && (agreeIn("sizeBytes") || agreeIn("separators")) ? true : undefined;
+  const isShort = present.sizeBytes < Math.min(one.sizeBytes, other.sizeBytes);
+  return isShort && (lacksParts || present.sizeBytes % pageBytes === 0);
 }

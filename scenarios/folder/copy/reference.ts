@@ -6,6 +6,8 @@
 export interface Version {
   readonly hash: string;
   readonly sizeBytes: number;
+  /** Its permissions, as for chmod(2). A link has none. */
+  readonly mode?: number | undefined;
   /** It begins with all that this file had before the command. */
   readonly extendsOld?: boolean;
   /** Its format has a checksum, which is right. A program may then choose other contents after an error. */

@@ -8,7 +8,7 @@ import { checkJepsen, initialValueOf } from "../../check/jepsen/jepsen.ts";
 import { workloadOf } from "../../check/jepsen/workload.ts";
 import type { Trigger } from "../../check/triggers.ts";
 import { type CheckResult, unknownResult, untestedResult } from "../../check/verdict.ts";
-import { FormatError, UnreadableHistory, UnsupportedHistory } from "../../history/text/records.ts";
+import { FormatError, UnreadableHistory } from "../../history/text/records.ts";
 import { levelNamed, levels } from "../../workload/transactions/isolation/levels.ts";
 import type { TestFolder } from "../folder.ts";
 import { type HistorySettings, misfitOfSettings, withSettingsForFlags } from "../history-settings.ts";
@@ -24,21 +24,17 @@ export interface HistoryContext {
   readonly folder: Pick<TestFolder, "history" | "services">;
   readonly hasFaults: boolean;
   readonly circumstance: Trigger;
-  readonly onDoubt?: (name: string, reason: string) => void;
 }
 
 const path = `/notes/${historyName}`;
 const flushRemedy = 'append the line "invoke" before each call, and flush each line';
 const unknown = (detail: string): CheckResult => unknownResult(historyCheck, 0, detail);
 
-/** A folder without settings has not asked for this check, so a file that it cannot judge is only a doubt. */
-function undecided(problem: string, { folder, onDoubt }: HistoryContext): CheckResult {
-  if (folder.history !== undefined || onDoubt === undefined) return unknown(problem);
-  onDoubt(historyCheck, `${problem}; workload=none ignores the file`);
-  return untestedResult(historyCheck, problem);
-}
+/** A folder without settings may use the file for something else. */
+const undecided = (problem: string, { folder }: HistoryContext): CheckResult =>
+  unknown(folder.history === undefined ? `${problem}; if it is no history, set workload=none` : problem);
 
-/** Returns undefined if the folder has no history. A folder without settings may use the file for something else. */
+/** Returns undefined if the folder has no history. */
 export function checkRecording(recording: Recording, context: HistoryContext): CheckResult | undefined {
   const isStated = context.folder.history !== undefined;
   recording.lines.end();
@@ -52,11 +48,7 @@ export function checkRecording(recording: Recording, context: HistoryContext): C
   } catch (error) {
     if (!(error instanceof FormatError || error instanceof UnreadableHistory)) throw error;
     const problem = `${path}${error instanceof FormatError ? ":" : ""} ${withSettingsForFlags(error.message)}`;
-    const isForeign = !recording.lines.resemblesHistory || error instanceof UnsupportedHistory;
-    if (isStated || !isForeign) return undecided(problem, context);
-    // The faults change the lines, and the result should have this entry only once.
-    const reason = `${path} has no history that Faultline can check; name its workload, as in workload=set, to see the line that does not fit, or set workload=none`;
-    return { ...untestedResult(historyCheck, reason), untestedParts: [{ name: historyCheck, reason }] };
+    return undecided(problem, context);
   }
 }
 

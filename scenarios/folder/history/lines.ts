@@ -35,8 +35,6 @@ export class HistoryLines {
   pieces = 0;
   sizeBytes = 0;
   error: FormatError | UnreadableHistory | undefined;
-  /** The file was meant as a history of Jepsen, even if its lines are broken. */
-  resemblesHistory = false;
   readonly #file: HistoryFile;
   readonly #sink: JsonSink;
   #tail: Uint8Array = new Uint8Array();
@@ -67,7 +65,6 @@ export class HistoryLines {
     const [first, ...others] = piece.split("\n");
     const lines = [this.#rest + first, ...others];
     this.#rest = lines.pop() ?? "";
-    this.resemblesHistory ||= lines.some(resemblesCall);
     for (const text of lines) {
       this.#read(text);
       this.#line += 1;
@@ -78,7 +75,6 @@ export class HistoryLines {
   end(): void {
     const text = this.#rest;
     this.#rest = "";
-    this.resemblesHistory ||= resemblesCall(text);
     if (!isUnclosedObject(text.trim())) this.#read(text);
   }
 
@@ -122,5 +118,3 @@ export class HistoryLines {
 }
 
 /** jq spreads an event over several lines by default. */
-const resemblesCall = (line: string): boolean =>
-  /^\s+"type": "invoke",?\s*$/.test(line) || (/\btype\W+invoke\b/i.test(line) && /\bf\W/i.test(line));

@@ -30,7 +30,8 @@ import { checkRecording, historyCheck } from "../history/history-check.ts";
 import type { Recording } from "../history/recording.ts";
 import { type EndedCommand, outputMax } from "./command.ts";
 import { complaintsIn, errorBeforeNotices } from "./complaints.ts";
-import { brokenAssertion, type FailedCommand, type Ruling, rulingOnCommand } from "./contract.ts";
+import { brokenAssertion, type FailedCommand, type Ruling, reportsWrongData, rulingOnCommand } from "./contract.ts";
+import { type EarlyReport, unexcusedAmong } from "./early-report.ts";
 import { type Course, longOutagesAt } from "./long-outages.ts";
 import { isLong } from "./outages.ts";
 import { restartRemedyOf } from "./restart-policy.ts";
@@ -76,8 +77,14 @@ export class CommandCheck {
   phase: "drivers" | "recovery" | "repetition" = "drivers";
   /** Empty unless the driver is a suite. */
   readonly passes: SuitePass[] = [];
+  /** A run without faults decides what they mean. */
+  readonly earlyReports: EarlyReport[] = [];
+  /** What the commands beside services have printed, if no fault has hit the run. */
+  usualLines: readonly string[] = [];
   readonly #folder: TestFolder;
   readonly #hasRounds: boolean;
+  /** It has services, and its plan has no fault. */
+  readonly #isFaultless: boolean;
   readonly #isUnproven: boolean;
   readonly #isDestroyed: boolean;
   readonly #pointFaults: readonly PointFault[];
@@ -104,6 +111,7 @@ export class CommandCheck {
     this.#hasRounds = folder.services.length > 0 && faults.length > 0;
     this.#folder = folder;
     this.#pointFaults = commands?.pointFaults ?? [];
+    this.#isFaultless = folder.services.length > 0 && faults.length + this.#pointFaults.length === 0;
     this.#sparesSuite = commands?.sparesSuite === true;
     this.#sharesFiles = commands?.sharesFiles === true;
     this.#isDestroyed = commands?.destruction !== undefined;
@@ -144,7 +152,6 @@ export class CommandCheck {
     this.#compared = compared;
     if (compared.excuse) this.interruptions[compared.excuse] = 1;
     this.noteEvidence();
-    for (const { name, reason } of compared.plausible ?? []) this.#doubts.push(doubtOf(name, reason));
     for (const damage of compared.damages) this.#add(damage);
   }
 
@@ -163,6 +170,7 @@ export class CommandCheck {
     const { ending } = command;
     const name = titleOf(this.#folder, command.name);
     if (this.#folder.isSuite && kindOf(command.name) !== "first") return void this.#notePass(command, name, beside);
+    if (this.#isFaultless) this.usualLines = [...new Set([...this.usualLines, ...command.lines])];
     if (ending.type === "passed" && !isDriver(command.name)) this.noteEvidence();
     if (ending.type === "failed" && !ending.isReported) this.#noteFailure(command, ending.status, beside);
     if (ending.type === "hangs") this.noteHang(name);
@@ -246,13 +254,7 @@ export class CommandCheck {
   }
 
   #results(destruction: Destruction | undefined, recording: Recording | undefined): CheckResult[] {
-    const onDoubt = (name: string, reason: string) => this.#doubts.push(doubtOf(name, reason));
-    const context = {
-      ...(!destruction && { onDoubt }),
-      folder: this.#folder,
-      hasFaults: this.hasFaults,
-      circumstance: this.#circumstance,
-    };
+    const context = { folder: this.#folder, hasFaults: this.hasFaults, circumstance: this.#circumstance };
     const ofHistory = recording && checkRecording(recording, context);
     if (recording === undefined || ofHistory === undefined) return [this.result(destruction)];
     const own = this.result(destruction, recording.hasAnswerAfterFault && hasEvidence(ofHistory));
@@ -348,6 +350,8 @@ export class CommandCheck {
       };
       const ruling = this.#rulingOn(failure);
       if (ruling.type === "interrupted") this.interruptions[ruling.by] = (this.interruptions[ruling.by] ?? 0) + 1;
+      if (ruling.type === "interrupted" && ruling.by !== "gave up" && !complaint?.test)
+        this.#noteEarlyReport(ended, failure);
       if (ruling.type === "doubt") this.#doubts.push(doubtOf(`${name}: ${complaint?.identity ?? how}`, ruling.reason));
       if (ruling.type !== "violation") {
         if (this.#folder.services.length > 0) this.#unfinished.add(name);
@@ -368,6 +372,23 @@ export class CommandCheck {
         ...(remedy && { remedy }),
       });
     }
+  }
+
+  #noteEarlyReport({ name, conduct, linesAmong }: EndedCommand, { faults, status, message }: FailedCommand): void {
+    if (conduct === undefined || linesAmong === undefined || this.#folder.services.length === 0) return;
+    const faultMs = Math.min(...faults.flatMap(({ fault, beganMs }) => (isRepair(fault) ? [] : beganMs)));
+    const early = complaintsIn(linesAmong((all) => unexcusedAmong(all, conduct.requests.log, faultMs))).at(-1);
+    if (early === undefined) return;
+    const [command, line] = [titleOf(this.#folder, name), early.message];
+    const violation = this.#violationOf({
+      rule: "command-failed",
+      command,
+      identity: `${command}: ${early.identity}`,
+      text: `${command} fails with ${statusText(status)}: ${printable(line)}`,
+      message: line,
+      remedy: "a request has failed only after this line; if that request is the reason, exit with 75",
+    });
+    this.earlyReports.push({ command, line, ...(line === message && reportsWrongData(line) && { violation }) });
   }
 
   /** Without services, each fault beside a command is an error of its own disk. A drill cannot see whose call has failed. */

@@ -10,11 +10,18 @@ import type { Conduct, FolderWorld, RunningCommand } from "./port.ts";
 /** In a world without budgets, a command that prints more is ended. Each write counts as at least one line. */
 export const outputMax = { characters: 16_000_000, lines: 200_000 };
 const tailCharacters = 100_000;
+const tailPieces = 1_000;
 
 /** "killed": a fault has hit its machine. */
 export type Ending =
   | { readonly type: "passed" | "killed" | "hangs" | "floods" }
   | { readonly type: "failed"; readonly status: ExitStatus; readonly isReported: boolean };
+
+/** One write of a command to its output. */
+export interface Printed {
+  readonly atMs: number;
+  readonly text: string;
+}
 
 /** A command that has ended. */
 export interface EndedCommand {
@@ -25,6 +32,8 @@ export interface EndedCommand {
   readonly conduct?: Conduct | undefined;
   /** The end of its output. */
   readonly lines: readonly string[];
+  /** Returns the lines of those of its last writes that the function chooses. */
+  readonly linesAmong?: (choose: (pieces: readonly Printed[]) => readonly Printed[]) => readonly string[];
 }
 
 /**
@@ -40,6 +49,7 @@ export function* runCommand(
 ): Work<EndedCommand> {
   const keptCharacters = keepsAll ? outputMax.characters : tailCharacters;
   const output = { text: "", characters: 0, lines: 0 };
+  const pieces: Printed[] = [];
   const startedMs = world.nowMs();
   let command: RunningCommand | undefined;
   const ending = yield* waitFor<Ending>((done) => {
@@ -48,6 +58,7 @@ export function* runCommand(
       onOutput(text) {
         output.text =
           (output.text.length > 2 * keptCharacters ? output.text.slice(-keptCharacters) : output.text) + text;
+        if (pieces.push({ atMs: world.nowMs(), text }) > 2 * tailPieces) pieces.splice(0, tailPieces);
         if (!world.lacksBudgets) return;
         output.characters += text.length;
         output.lines += Math.max(1, text.split("\n").length - 1);
@@ -63,10 +74,19 @@ export function* runCommand(
   yield* sleep(world.later, 0);
   const isSpared = ending.type === "passed" || (ending.type === "failed" && sparesBackground);
   if (!isSpared) command?.kill();
-  const lines = output.text
-    .slice(-keptCharacters)
-    .split(/\r?\n/)
-    .map(plainLineOf)
-    .map((line) => world.mask?.(line) ?? line);
-  return { name, ending, startedMs, atMs: world.nowMs(), conduct: command?.conduct?.(), lines };
+  const linesOf = (text: string): string[] =>
+    text
+      .slice(-keptCharacters)
+      .split(/\r?\n/)
+      .map(plainLineOf)
+      .map((line) => world.mask?.(line) ?? line);
+  return {
+    ...{ name, ending, startedMs, atMs: world.nowMs(), conduct: command?.conduct?.(), lines: linesOf(output.text) },
+    linesAmong: (choose) =>
+      linesOf(
+        choose(pieces)
+          .map(({ text }) => text)
+          .join(""),
+      ),
+  };
 }

@@ -3,7 +3,7 @@
  *
  * 1. A crash, a runtime error and a broken assertion are violations.
  * 2. The command is interrupted if it declares that it gave up, during a fault or its recovery.
- * 3. It is interrupted if a fault has hit its last request or its last work on files.
+ * 3. It is interrupted if a fault has hit its last request or its last work on files. early-report.ts judges its earlier lines.
  * 4. If the evidence leaves open whether a fault has caused the failure, that is a doubt.
  * 5. Each other failure is a violation.
  *
@@ -58,6 +58,7 @@ const answerMsMax = 20_000;
 export const brokenAssertion = /(?<![\w./-])assert(?:ion)?(?![\w./-])|Assertion(?:Failed)?Error/i;
 /** They turn a doubt into a violation. The numbers of "503 instead of 200" are statuses. */
 const wrongDataWords = /\b(?:twice|duplicated?|stale|mismatch|instead of(?! 20\d))(?![\w./-]\w|\w)/i;
+const lossWords = /\b(?:lost|missing|corrupt(?:ed)?|damaged|wrong)(?![\w./-]\w|\w)/i;
 /** A correct service can cause these complaints during a long outage, and while it catches up. */
 const impatientWords =
   /time[d ]*out|deadline|\b(?:give|giving) up|\b(?:no|not|never)\b.*\b(?:within|in time|after \d+ ?(?:m?s|seconds|minutes|tries|attempts))|too long|\bstill (?:pending|queued|running|waiting)|unavailable|bad gateway|(?:error|status|code|http)\W+50[0234]\b|(?:session|token) (?:has |is )?expired|clock.*back|code 124\b/i;
@@ -72,7 +73,8 @@ export function rulingOnCommand(command: FailedCommand): Ruling {
   if (faults.length === 0 || isCrash || brokenAssertion.test(message)) return { type: "violation" };
   const by = interruptionOf(command);
   // After a failed read, a correct program may call its data wrong.
-  const isAccused = wrongDataWords.test(message) && !faults.some(({ fault }) => failsRead(fault));
+  const mayAccuse = !faults.some(({ fault }) => failsRead(fault));
+  const isAccused = wrongDataWords.test(message) && mayAccuse;
   const doubt = isAccused ? undefined : doubtAbout(command);
   // A clean-up can print its own error after an assertion. But a retry can also have overcome that assertion.
   const hasAsserted = !command.test && command.lines.some((line) => /assertion failed|AssertionError/i.test(line));
@@ -81,11 +83,18 @@ export function rulingOnCommand(command: FailedCommand): Ruling {
       type: "doubt",
       reason: "it has reported a broken assertion before this error; let it exit at that assertion",
     };
+  // A program that has ignored the error can find the loss in its memory, or in a file that it has kept open.
+  if (by === "disk error" && mayAccuse && reportsWrongData(message) && !diskWords.test(message))
+    return { type: "doubt", reason: `it reports wrong data, and not the disk error that it has met; ${remedy}` };
   if (by !== undefined) return { type: "interrupted", by };
   if (hasGaveUpCode(status) && calmMsOf(command) <= faultReachMs)
     return { type: "doubt", reason: "it gave up after the recovery; if the services need longer, raise startMs" };
   return doubt === undefined ? { type: "violation" } : { type: "doubt", reason: `${doubt}; ${remedy}` };
 }
+
+/** Whether a line that no failed request explains says that data is wrong. */
+export const reportsWrongData = (line: string): boolean =>
+  (wrongDataWords.test(line) || lossWords.test(line)) && claimOf([line]) === undefined;
 
 const hasGaveUpCode = (status: ExitStatus): boolean => status.type === "code" && status.code === gaveUpCode;
 

@@ -44,15 +44,9 @@ import { Onlookers } from "./onlookers.ts";
 import { delayMsOf, restartMs, shortOutageMs } from "./outages.ts";
 import { PointFaults } from "./point-faults.ts";
 import type { FolderWorld, SavedFiles, Step } from "./port.ts";
-import {
-  firstStartGap,
-  type ServiceEnd,
-  type StartProblem,
-  untestedOfBusyClient,
-  untestedOfEnd,
-} from "./service-ends.ts";
+import { doubtOfEnd, firstStartGap, type ServiceEnd, type StartProblem, untestedOfBusyClient } from "./service-ends.ts";
 import { Services } from "./services.ts";
-import { holding, repetitionDelayMs, type SuitePass } from "./suite-pass.ts";
+import { holding, repetitionDelayMs } from "./suite-pass.ts";
 
 /** The text of the program `$ANTITHESIS_STOP_FAULTS`. Its line reaches `noteSdkLine`. */
 export const stopFaultsScript = `#!/bin/sh\necho "{\\"faultline_stop_faults\\": $1}" >>"$ANTITHESIS_SDK_LOCAL_OUTPUT"\n`;
@@ -113,7 +107,7 @@ export class FolderRun implements OwnLoad {
 
   get untested(): readonly Untested[] {
     return [
-      ...[...this.#services.calmFailures.values()].map(untestedOfEnd),
+      ...[...this.#services.calmFailures.values()].map(doubtOfEnd),
       ...exceptedGapsOf(this.#folder, this.#hasLatePoints),
       ...untestedDisksOf(this.#folder, victimsOf(this.#folder)),
       ...this.#services.untested,
@@ -127,8 +121,9 @@ export class FolderRun implements OwnLoad {
     ];
   }
 
-  get passes(): readonly SuitePass[] {
-    return this.#check.passes;
+  /** What the control runs need. */
+  get record(): Pick<CommandCheck, "passes" | "earlyReports" | "usualLines"> {
+    return this.#check;
   }
 
   /** If a service keeps ending, the exits of this run are a violation. */
@@ -165,9 +160,8 @@ export class FolderRun implements OwnLoad {
     if (!this.#haveAllPassed || !(yield* this.#areUp(this.#services.awaitRest()))) return run.log.drop(faults);
     const fromMs = this.#world.nowMs();
     yield* this.#phase("drivers", all([this.#runDrivers(), this.#makeInTime(faults)]));
-    if (this.#hasLatePoints)
+    if (this.#hasControls)
       this.course = {
-        isStrict: this.#folder.isStrict,
         allowError: this.#folder.allowError,
         clients: clientsOf(this.#folder),
         fromMs,
@@ -300,6 +294,11 @@ export class FolderRun implements OwnLoad {
     return this.#folder.services.length > 0 && machineVersionOf(this.#plan) >= 4;
   }
 
+  /** The plan of a drill has no version of the machine. */
+  get #hasControls(): boolean {
+    return this.#hasLatePoints || (this.#folder.services.length > 0 && this.#plan.folder?.native === undefined);
+  }
+
   /** The outages do not count against the time limit of a command that runs beside them. */
   get #commandMs(): number {
     const faults = this.#hasLatePoints && this.#check.phase === "drivers" ? this.#commands.pointFaults : [];
@@ -365,7 +364,7 @@ export class FolderRun implements OwnLoad {
     points.schedule(() => this.#quietUntilMs);
     if (world.points?.isShortCut !== true) yield* work;
     if (this.#folder.services.length > 0) yield* sleep(world.later, lingerMs);
-    if (this.#hasLatePoints) yield* points.linger(this.#commands.pointsUntilMs);
+    if (this.#hasLatePoints || this.#commands.pointsUntilMs) yield* points.linger(this.#commands.pointsUntilMs);
     // A search learns of the steps that follow.
     this.#points = this.#hasLatePoints ? new PointFaults("recovery", [], world, this.#run.makeFault) : undefined;
     yield* points.end(this.#victims);

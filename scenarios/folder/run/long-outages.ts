@@ -16,7 +16,7 @@ export interface LongOutage {
 }
 
 /** What a control run repeats. */
-export interface Course extends Pick<FolderSettings, "isStrict" | "allowError"> {
+export interface Course extends Pick<FolderSettings, "allowError"> {
   /** The phase of the drivers, with the waits after its faults. */
   readonly fromMs: number;
   readonly toMs: number;

@@ -6,8 +6,8 @@
  * Docker, so a failure there is only listed.
  */
 
-import { isSuccess, statusText } from "../../drive/exit.ts";
-import { doubtOf, type Untested } from "../../findings/untested.ts";
+import { isSuccess } from "../../drive/exit.ts";
+import type { Untested } from "../../findings/untested.ts";
 import { type Fault, faultTable } from "../../plan/faults.ts";
 import type { TestFolder } from "../folder.ts";
 import type { ServiceEnd } from "./service-ends.ts";
@@ -42,16 +42,11 @@ export class RestartPolicy {
     this.untested.set(name, { kind: "key", name, reason, isLasting: true });
   }
 
-  /** Takes each later exit. Only a strict folder leaves the container down. */
+  /** Takes each later exit. */
   leavesDown(end: ServiceEnd): boolean {
     const exits = 1 + (this.#exits.get(end.name) ?? 0);
     this.#exits.set(end.name, exits);
-    if (this.#operated.has(end.name) || this.#restarts(end, exits)) return false;
-    if (this.#folder.isStrict) return true;
-    const name = `${end.name} ends with ${statusText(end.status)}`;
-    const reason = `Faultline has started it again, but Docker would leave it down; ${restartRemedyOf(end.name)}`;
-    this.untested.set(name, doubtOf(name, reason));
-    return false;
+    return !this.#operated.has(end.name) && !this.#restarts(end, exits);
   }
 
   #restarts({ name, status }: ServiceEnd, exits: number): boolean {

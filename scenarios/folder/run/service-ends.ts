@@ -4,7 +4,7 @@
 
 import { type ExitStatus, isSuccess, statusText } from "../../drive/exit.ts";
 import { shortened } from "../../drive/logs/crash-log.ts";
-import type { Untested } from "../../findings/untested.ts";
+import { doubtOf, type Untested } from "../../findings/untested.ts";
 import { printable } from "../../log/identity.ts";
 import type { RunResult } from "../../run.ts";
 import type { Container } from "../container.ts";
@@ -87,12 +87,12 @@ export const firstEndText = ({ name, status, log }: ServiceEnd): string =>
   ].join("\n");
 
 /** A service that fails only after `startMs` counts as started, although it may never work. */
-export const untestedOfEnd = ({ name, status, log }: ServiceEnd): Untested => ({
-  kind: "test",
-  name: `of the failing service ${name}`,
+export const doubtOfEnd = ({ name, status, log }: ServiceEnd): Untested => ({
+  ...doubtOf(
+    `${name} ends with ${statusText(status)} without any fault (${complaintsIn(log)[0]?.identity ?? "no message"})`,
+    'it may never do its work; correct its command, or let it exit with 0 if that end is intended',
+  ),
   failingService: name,
-  reason: `it ends with ${statusText(status)} without any fault (${complaintsIn(log)[0]?.identity ?? "no message"}); correct its command, or let it exit with 0 if that end is intended`,
-  isLasting: true,
 });
 
 /** In production, the kernel has written the files of a first start long before a fault. */

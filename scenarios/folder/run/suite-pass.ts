@@ -14,7 +14,7 @@ import type { FolderWorld } from "./port.ts";
 import { type TestError, testErrorsIn } from "./test-errors.ts";
 
 /** One failure in the output of a suite. */
-export interface FailedTest extends Pick<TestError, "error" | "messages" | "location"> {
+export interface FailedTest extends Pick<TestError, "error" | "messages" | "lastLines" | "location"> {
   /** Equal in all runs in which this test fails. */
   readonly test: string;
   /** Its name in reports. */

@@ -26,6 +26,8 @@ export interface TestError {
   readonly error: string;
   /** The file and the line of the test. In Go, each message has its own. */
   readonly location?: string | undefined;
+  /** Only without a test runner: the last two lines. A tool such as curl prints its error before the script does. */
+  readonly lastLines?: string;
   /** Only for Go: the parts of that error. */
   readonly messages?: readonly GoMessage[];
 }
@@ -57,8 +59,10 @@ export function testErrorsIn(lines: readonly string[]): TestError[] {
       const summary = test.error.endsWith(":") ? error.slice(0, summaryLengthMax) : test.error;
       return { name: test.name, identity: test.name, summary, error, location };
     }
-    const summary = complaintsIn(lines.filter((line) => !ofLauncher.test(line))).at(-1)?.message ?? message;
-    return { name: undefined, identity, summary, error: oneLine([summary]), location };
+    const own = lines.filter((line) => !ofLauncher.test(line));
+    const summary = complaintsIn(own).at(-1)?.message ?? message;
+    const lastLines = oneLine(own.filter((line) => /\S/.test(line)).slice(-2));
+    return { name: undefined, identity, summary, error: oneLine([summary]), lastLines, location };
   });
 }
 

@@ -5,6 +5,7 @@
 
 import { type CheckResult, resultOf, type Violation } from "../../check/verdict.ts";
 import { assertionsCheck } from "../../drive/assertions.ts";
+import { type CheckedRun, verdictOfRun } from "../../findings/run-verdict.ts";
 import { doubtOf, type Untested } from "../../findings/untested.ts";
 import type { Plan } from "../../plan/plan.ts";
 import { isDriver } from "../folder.ts";
@@ -22,7 +23,7 @@ interface Control {
 type Checks = readonly CheckResult[];
 
 /** The checks of a run without the failures that have become doubts, and those doubts. */
-export type Revised = { readonly checks: Checks; readonly untested: readonly Untested[] };
+type Revised = { readonly checks: Checks; readonly untested: readonly Untested[] };
 
 /** Each check must cope with the delay of a short outage. */
 const usualDelayMs = 15_000;
@@ -54,6 +55,12 @@ export function doubtCopies(checks: Checks): Revised {
     "it passes only after the changes of an earlier check; set checks=shared if that is a recovery, or else checks=separate";
   const failures = checks.flatMap(({ violations }) => violations);
   return withDoubts(checks, new Map(failures.map((it) => [it, doubtOf(it.complaint ?? complaintOf(it), reason)])));
+}
+
+/** The result with these checks and doubts. */
+export function revised<Result extends CheckedRun>(result: Result, { checks, untested }: Revised): Result {
+  if (untested.length === 0) return result;
+  return { ...result, ...verdictOfRun({ ...result, checks, untested: [...(result.untested ?? []), ...untested] }) };
 }
 
 function withDoubts(checks: Checks, doubts: ReadonlyMap<Violation, Untested>): Revised {

@@ -2,15 +2,20 @@
  * What the error of a failed test says. Only the setting `allowError` lets it cause a finding by itself.
  */
 
+import { shellWord } from "../../../core/text.ts";
 import { claimOf } from "../../drive/excuses/words.ts";
-import type { ExcusedFailure } from "../../findings/excused-failures.ts";
+import { type ExcusedFailure, testNameText, withoutIds } from "../../findings/excused-failures.ts";
+import { doubtOf, type Untested } from "../../findings/untested.ts";
 import type { LoggedRequest } from "../requests/requests.ts";
 import { brokenAssertion } from "../run/contract.ts";
 import type { FailedTest, SuitePass } from "../run/suite-pass.ts";
 import { noMessage } from "../run/test-errors.ts";
 import { outcomeText } from "./evidence.ts";
 
+type TestOutput = Pick<FailedTest, "error" | "messages" | "lastLines">;
+
 const errorLengthMax = 300;
+const patternLengthMax = 60;
 
 /** Leaves out the messages of Go that the passing suite prints too, and a group of subtests that has no others. */
 export function withoutLogs(failed: readonly FailedTest[], usual: SuitePass | undefined): FailedTest[] {
@@ -23,7 +28,7 @@ export function withoutLogs(failed: readonly FailedTest[], usual: SuitePass | un
 }
 
 /** The text that `allowError` must match. A test of Go goes on after an error, so its later messages can be mere results. */
-export const firstErrorOf = ({ messages, error }: FailedTest): string => messages?.[0]?.text ?? error;
+export const firstErrorOf = ({ messages, error }: TestOutput): string => messages?.[0]?.text ?? error;
 
 /** Whether the pattern matches all that the test has reported. In Go, the first message can be the log of a retry. */
 export const hasOnlyErrors = ({ messages, error }: FailedTest, allowed: RegExp): boolean =>
@@ -36,7 +41,8 @@ export function assertsWrongValue(failed: FailedTest, broken: readonly LoggedReq
 }
 
 /** Jest names the call instead of the class of its error. */
-const namesAssertion = (error: string): boolean => brokenAssertion.test(error) || /^expect/i.test(error);
+const namesAssertion = (error: string): boolean =>
+  brokenAssertion.test(error) || /^expect|\bexpected \S+ to /i.test(error);
 
 function hasStatusOf(error: string, broken: readonly LoggedRequest[]): boolean {
   const numbers: readonly string[] = error.match(/\d+/g) ?? [];
@@ -44,26 +50,43 @@ function hasStatusOf(error: string, broken: readonly LoggedRequest[]): boolean {
 }
 
 /**
- * A database can speak HTTP too. So a failure counts as judged only if its error is that of a broken HTTP request.
+ * Whether the error of the test is that of one of these requests. Otherwise code between the two may have hidden the error.
+ * A test of an HTTP service can also assert on the status, or on the error of its connection.
  *
- * @param broken the requests that excuse it, whatever its error is
  * @param usual the passes of the run without faults
  */
-export function excusedFailureOf(
-  failed: FailedTest,
-  by: string,
+export function reportsBroken(
+  failed: TestOutput,
   broken: readonly LoggedRequest[],
   usual: readonly SuitePass[],
-): ExcusedFailure {
-  const [{ title, error }, first] = [failed, firstErrorOf(failed)];
-  const isOfNetwork = claimOf([first]) !== undefined;
-  const hasStatus = hasStatusOf(first, broken);
+): boolean {
+  const first = firstErrorOf(failed);
   const speaksHttp = ({ peer }: LoggedRequest): boolean =>
     usual.some(({ requests }) => requests.some((it) => it.peer === peer && it.status !== undefined));
-  // In Go and in scripts, an assertion is a sentence of the test's author, which names no exception.
-  const isOwnSentence = !isOfNetwork && !/(?:Error|Exception)\b/.test(first);
+  if (!broken.every(speaksHttp)) return !namesAssertion(first) && claimOf([first]) !== undefined;
+  const texts = namesAssertion(first) ? [first] : [first, failed.lastLines ?? ""];
+  return claimOf(texts) !== undefined || hasStatusOf(texts.join(" "), broken);
+}
+
+/** For an interrupted test whose error is not that of its request. */
+export function doubtOfError(failed: FailedTest): Untested {
+  const error = withoutIds(firstErrorOf(failed)).slice(0, errorLengthMax);
+  const parts = error.slice(0, patternLengthMax).split("…");
+  const pattern = parts.map((part) => part.replace(/[$()*+.?[\\\]^{|}]/g, "\\$&")).join(".+");
+  return doubtOf(
+    `${isAssertion(error) ? testNameText(failed.title) : "a test"} fails after a broken request: ${error}`,
+    `that may be an honest error or a wrong answer; name all honest errors, also those in the lines "excused", as in --allow-error ${shellWord(pattern)}`,
+  );
+}
+
+/** In Go and in scripts, an assertion is a sentence of the test's author, which names no exception. */
+const isAssertion = (error: string): boolean =>
+  namesAssertion(error) || (claimOf([error]) === undefined && !/(?:Error|Exception)\b/.test(error));
+
+/** @param request the first one that a fault has broken */
+export function excusedFailureOf(failed: FailedTest, by: string, request: LoggedRequest | undefined): ExcusedFailure {
+  const { title, error } = failed;
   const location = failed.messages?.[0]?.location ?? failed.location;
-  const [request] = broken;
   const effect = request && `when ${request.label || "a request"} got ${outcomeText(request)}`;
   const fault = [failed.violation.trigger, effect].filter(Boolean).join(", ");
   return {
@@ -71,9 +94,8 @@ export function excusedFailureOf(
     ...(location && { location }),
     ...(fault && { fault }),
     error: error.length > errorLengthMax ? `${error.slice(0, errorLengthMax)}…` : error,
-    isAssertion: namesAssertion(first) || isOwnSentence,
+    isAssertion: isAssertion(firstErrorOf(failed)),
     by,
-    isUnjudged: broken.length > 0 && !((isOfNetwork || hasStatus) && broken.every(speaksHttp)),
     runs: 1,
   };
 }

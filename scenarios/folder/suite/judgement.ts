@@ -1,7 +1,8 @@
 /*
  * Judges a test suite by what it has received. A suite expects success, so it may fail when a fault has broken one of its
  * requests, or when a service has answered with a status of 500 or more. A successful retry takes that excuse away. The
- * words of an error cause a finding only if the user has declared the honest ones, with the setting `allowError`.
+ * error of such a test must be one that the setting `allowError` declares. Without that setting it must be the error of the
+ * request, or else it is a doubt.
  *
  * Each other failure is a finding, unless a control run shows that a correct application causes it too:
  *
@@ -21,7 +22,15 @@ import type { Course } from "../run/long-outages.ts";
 import { type FailedTest, repetitionDelayMs, type SuitePass } from "../run/suite-pass.ts";
 import { withoutFaults } from "../search/controls.ts";
 import { commandsIn, withCommands } from "../search/plans.ts";
-import { assertsWrongValue, excusedFailureOf, firstErrorOf, hasOnlyErrors, withoutLogs } from "./errors.ts";
+import {
+  assertsWrongValue,
+  doubtOfError,
+  excusedFailureOf,
+  firstErrorOf,
+  hasOnlyErrors,
+  reportsBroken,
+  withoutLogs,
+} from "./errors.ts";
 import {
   brokenAmong,
   counterpartsOf,
@@ -39,14 +48,14 @@ import {
 } from "./evidence.ts";
 import { interruptions, lateExcuses } from "./excuses.ts";
 import { described } from "./finding.ts";
-import { delaysAmong, hasRestart, withoutRetries } from "./retries.ts";
+import { delaysAmong, hasRestart, quotesAnswerOfRetry, withoutRetries } from "./retries.ts";
 
 /** Yields the plans of control runs, and takes their passes. */
 type Controlled<Result> = Generator<Plan, Result, readonly SuitePass[]>;
 
 /** What the failed passes of one run mean. */
 export interface SuiteRuling {
-  readonly violation?: Violation;
+  readonly violation?: Violation | undefined;
   /** The one with that violation. */
   readonly pass?: SuitePass;
   readonly excuses: readonly string[];
@@ -61,8 +70,10 @@ interface PassRuling {
   readonly excuse: string | undefined;
   /** The pass with only the failed tests that the result must show. */
   readonly shown: SuitePass;
-  /** The requests that excuse those tests, whatever their errors are. */
-  readonly broken?: readonly LoggedRequest[];
+  /** The first request that excuses those tests. */
+  readonly broken?: LoggedRequest | undefined;
+  /** The further failed tests, which are doubts. */
+  readonly unexplained?: readonly FailedTest[];
   readonly isDisallowed?: boolean;
 }
 
@@ -101,7 +112,8 @@ export function* judgeSuite(plan: Plan, course: Course, passes: readonly SuitePa
     const {
       excuse,
       shown,
-      broken = [],
+      broken,
+      unexplained = [],
       isDisallowed = false,
     }: PassRuling = phase === "drivers"
       ? yield* trial.rulingOn(pass)
@@ -109,8 +121,9 @@ export function* judgeSuite(plan: Plan, course: Course, passes: readonly SuitePa
     if (excuse !== undefined) {
       excuses.set(phase, excuse);
       for (const test of withoutLogs(shown.failedTests, twinOf(pass, usual)))
-        excused.push(excusedFailureOf(test, excuse, broken, usual));
+        excused.push(excusedFailureOf(test, excuse, broken));
     }
+    doubts.push(...unexplained.map(doubtOfError));
     const { failure } = shown;
     if (excuse !== undefined || failure === undefined) continue;
     if (phase !== "drivers" || isDisallowed || !trial.hasHiddenAnswer(pass)) {
@@ -151,7 +164,7 @@ class Trial {
     const broken = this.brokenIn(pass);
     const excuse = broken[0]?.outcome === "refused" ? interruptions.refused : interruptions.broken;
     if (this.#course.allowError === undefined) {
-      if (broken.length > 0) return { excuse, shown: pass, broken };
+      if (broken.length > 0) return yield* this.#rulingOnInterrupted(pass, excuse);
       return {
         excuse: (yield* this.#isLate(pass, this.#course.faultMs)) ? interruptions.late : undefined,
         shown: pass,
@@ -169,6 +182,18 @@ class Trial {
       if (!(yield* this.#isLate(rest, sinceMs))) return { excuse: undefined, shown: rest, isDisallowed: isInterrupted };
     }
     return { excuse: open.length > 0 ? interruptions.late : excuse, shown: withFailed(pass, open) };
+  }
+
+  /** Without the setting `allowError`. */
+  *#rulingOnInterrupted(pass: SuitePass, excuse: string): Controlled<PassRuling> {
+    const broken = this.brokenIn(pass);
+    const failed = withoutLogs(pass.failedTests, twinOf(pass, this.#usual));
+    const unexplained: FailedTest[] = [];
+    for (const test of failed)
+      if (!reportsBroken(test, broken, this.#usual) && !(yield* this.#expiresIn(withFailed(pass, [test]))))
+        unexplained.push(test);
+    const explained = failed.filter((it) => !unexplained.includes(it));
+    return { excuse, shown: withFailed(pass, explained), broken: broken[0], unexplained };
   }
 
   /** Tests can also miss the service of their container at a Unix socket or among the processes, where no request shows it. */
@@ -199,7 +224,12 @@ class Trial {
     const broken = this.brokenIn(pass);
     // A test that prints its state and cleans up after an error sends what a client sends that pings and retries.
     const mayAddRequests = failed.every((it) => assertsWrongValue(it, broken));
-    return { ...pass, requests: withoutRetries(pass.requests, broken, { ...usual, mayAddRequests }) };
+    const requests = withoutRetries(pass.requests, broken, { ...usual, mayAddRequests });
+    const blamesRetry = (it: FailedTest): boolean =>
+      (it.messages?.map(({ text }) => text) ?? [it.error]).some(
+        (error) => !reportsBroken({ error }, broken, this.#usual) && quotesAnswerOfRetry(error, requests, usual.first),
+      );
+    return allowError !== undefined || failed.some(blamesRetry) ? { ...pass, requests } : pass;
   }
 
   /** Whether a delay explains its first failed test. @param sinceMs a patient suite stands still only after this time */

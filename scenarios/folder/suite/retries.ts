@@ -74,6 +74,20 @@ export function withoutRetries(requests: Requests, broken: Requests, usual: Retr
   return next > 0 && goesOnAsUsual(kept, usual, hasAdditions) ? kept : requests;
 }
 
+/**
+ * Whether that error quotes a word by which the answer to a retry, or a later answer, differs from the usual one. A test
+ * that repeats a request after an honest error sends the same bytes as a client that retries, but its error has no such word.
+ *
+ * @param requests the result of `withoutRetries`
+ */
+export function quotesAnswerOfRetry(error: string, requests: Requests, usual: Requests): boolean {
+  const [quoted, from] = [new Set(error.match(/\w+/g)), requests.findIndex(isRetried)];
+  const wordsOf = (it: LoggedRequest | undefined) => new Set(`${it?.status ?? ""} ${it?.body ?? ""}`.match(/\w+/g));
+  const isQuoted = (it: LoggedRequest, at: number) =>
+    !wordsOf(it).difference(wordsOf(usual[at])).isDisjointFrom(quoted);
+  return from >= 0 && requests.some((it, at) => at >= from && keyOf(it) === keyOf(usual[at]) && isQuoted(it, at));
+}
+
 /** A request has got its answer late, at its first attempt or at a later one. */
 export interface Delay {
   /** Its first attempt. */

@@ -3,11 +3,10 @@
  * address may fail only after a timeout of two minutes.
  */
 
-import { victimsOf } from "../../../scenarios/folder/folder.ts";
 import { withCommands } from "../../../scenarios/folder/search/plans.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 import type { FinishedTask } from "../pool.ts";
-import { type FolderRuns, undecided } from "./folder-runs.ts";
+import type { FolderRuns } from "./folder-runs.ts";
 
 /** The usual timeouts of a start end within this time. That of a TCP connection is 127 seconds. */
 const watchedMsMax = 180_000;
@@ -31,22 +30,13 @@ export class FailingServices {
       this.#suspectMs = Math.max(this.#suspectMs, simulatedMs);
   }
 
-  /** If a service has failed so far, a longer run without faults shows whether a fault was the reason. */
-  async judge(finished: FinishedTask): Promise<FinishedTask> {
-    if (this.baseline === undefined || this.#watchedMs >= Math.min(this.#suspectMs, watchedMsMax)) return finished;
+  /** If a service has failed so far, a longer run without faults shows whether it needs one. Returns that run if not. */
+  async proof(): Promise<FinishedTask | undefined> {
+    if (this.baseline === undefined || this.#watchedMs >= Math.min(this.#suspectMs, watchedMsMax)) return undefined;
     this.#watchedMs = Math.min(2 * this.#suspectMs, watchedMsMax);
     const calm = await this.#runs.one(withCommands(this.baseline, { pointsUntilMs: this.#watchedMs }));
-    const failing = calm?.result.untested?.filter((it) => it.failingService) ?? [];
-    if (failing.length === 0) return finished;
+    if (!calm?.result.untested?.some((it) => it.failingService)) return undefined;
     this.#watchedMs = watchedMsMax;
-    this.#runs.untested.push(...failing);
-    // A worker that ends after each job, or when it is idle, may be correct.
-    const steps = calm?.feedback?.survey?.points.filter(({ call, receiver }) =>
-      call === "send" ? receiver : call !== "end",
-    );
-    const idle = victimsOf(this.#runs.folder).filter((name) => !steps?.some(({ node }) => node === name));
-    const broken = failing.find((it) => idle.some((name) => name === it.failingService));
-    if (broken !== undefined) return undecided(finished, `${broken.failingService} never works: ${broken.reason}`);
-    return { ...finished, result: { ...finished.result, untested: [...(finished.result.untested ?? []), ...failing] } };
+    return calm;
   }
 }

@@ -165,7 +165,6 @@ export class FolderRuns {
     }
     const largeBudgets = [...new Set([baseline.learned, run.result.baseline].flatMap((it) => it?.largeBudgets ?? []))];
     if (largeBudgets.length > 0) baseline.learned = { ...baseline.learned, largeBudgets };
-    this.untested.push(...(run.result.untested ?? []).filter((it) => it.failingService || it.kind === "doubt"));
     const passed = { run, plan: withCommands(tried.plan, baseline.learned) };
     if (!isAlone) this.#unproven.push(passed);
     const shortCut = options.takesShortCuts && run.feedback?.survey?.lastState;

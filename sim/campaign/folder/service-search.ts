@@ -96,7 +96,9 @@ export class ServiceSearch {
     const unfailing = new UnfailingSuite(this.#runs);
     for await (const finished of this.#search()) {
       this.#failing.note(finished);
-      yield this.#withProof(this.#isOpening ? finished : await this.#failing.judge(finished));
+      yield this.#withProof(finished);
+      const calm = this.#isOpening ? undefined : await this.#failing.proof();
+      if (calm !== undefined) yield calm;
       const proof = this.#failing.baseline && (await unfailing.proofAfter(finished, this.#failing.baseline));
       if (proof !== undefined) return yield proof;
     }

@@ -56,7 +56,6 @@ export function generateSuiteFolder(words: readonly string[], flags: SuiteFlags)
   // Ordinary tests compare the times of a service with their own clock.
   const { except: usual = "clockJump", ...given } = Object.fromEntries(set.map(pairOf));
   const settings = {
-    strict: "true",
     driver: "suite",
     disks: joined(disks),
     except: joined([usual, ...except].filter(Boolean)),

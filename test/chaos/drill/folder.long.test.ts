@@ -166,6 +166,20 @@ describe.skipIf(lack)(`a drill of a folder${lack ? ` (${lack})` : ""}`, () => {
     expect(await drilled(`${folder}:startMs=1`, "--seed", "1")).toEqual(ending(0, "holds"));
   });
 
+  test.each([
+    ["expires", "[ $(($(date +%s) - $(cat /notes/written))) -lt 15 ]", "time alone loses its data"],
+    ["ends with its service", "[ $(wc -l </notes/starts) = 1 ]", "violated"],
+  ])("makes a control run for data that %s", async (_, isKept, words) => {
+    const folder = folderWith({
+      Procfile: "db: echo >>/notes/starts; exec sleep 600\n",
+      singleton_driver_write: "date +%s >/notes/written",
+      eventually_kept: `${isKept} || { echo the data is gone; exit 1; }`,
+    });
+    const faults = [{ atMs: 0, fault: { fault: "kill", target: "db", powerLoss: false } }] as const;
+    const withOutage = (plan: Plan): Plan => ({ ...plan, faults, phases: { ...plan.phases, safetyMs: 16_000 } });
+    expect(await drilledWith(`${folder}:startMs=1`, withOutage)).toEqual(ending(1, words));
+  });
+
   test("does not run without namespaces", async () => {
     expect(await drilled(folderWith(folderTemplate), "--network", "proxy")).toEqual(ending(2, "needs namespaces"));
   });

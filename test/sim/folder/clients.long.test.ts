@@ -8,7 +8,7 @@ import { clientFolders, complaint } from "./client-folders.ts";
 import { searched } from "./folders.ts";
 
 /** Redis can need an operator after a fault of its disk. */
-const settings = "strict=true,except=failedWrite+failedSync+fullDisk+powerLoss+clockJump+longOutage";
+const settings = "except=failedWrite+failedSync+fullDisk+powerLoss+clockJump+longOutage";
 
 describe.for(clientFolders)("a driver with $client", { timeout: 1_200_000 }, ({ needs, isPresent, write }) => {
   const lack = whyNotNative() ?? (isPresent() ? undefined : `it needs ${needs}`);

@@ -42,12 +42,11 @@ function recordOf(events: readonly Event[]) {
   return { requests, atMs };
 }
 
-function verdictOf(situation: Situation, output: string, { strict = true, code = 1 } = {}): string {
+function verdictOf(situation: Situation, output: string, { code = 1 } = {}): string {
   const { events, faultS = 1, isAlone, isDrill, diskError, name = "singleton_driver_a" } = situation;
   const folder: TestFolder = {
     ...{ target: "", path: "", hash: "", variables: {}, except: [], commandMs: 1, startMs: 1, commands: [name] },
     services: isAlone ? [] : [{ name: "db", line: "db" }],
-    ...(strict && { isStrict: true }),
   };
   const fault: Fault = isAlone ? { fault: "fillDisk", target: "test" } : { fault: "pause", target: "db" };
   const { requests, atMs } = recordOf(events);
@@ -128,7 +127,6 @@ const interrupted: Record<string, Situation> = {
   "PostgreSQL shuts down": { events: ["dial", ">hello", "<E\0\0\0\x20SFATAL\0VFATAL\0C57P03\0", "end"] },
   "gRPC sends only its settings": { events: [...grpc, 3], faultS: 10 },
   "TLS breaks": { events: [...tls, "reset"] },
-  "it reports its disk error minutes later": { events: [200], isAlone: true, diskError: "last" },
 };
 
 const wrong: Record<string, Situation> = {
@@ -166,10 +164,10 @@ describe("a driver fails", () => {
   });
 
   test.each(Object.entries(wrong))("and is violated with any words if %s", (_, situation) => {
-    expect([verdictsOf(situation), verdictsOf(situation, { strict: false })]).toEqual([["violated"], ["violated"]]);
+    expect(verdictsOf(situation)).toEqual(["violated"]);
   });
 
-  test.each(Object.entries(open))("and holds under strict only by its declaration if %s", (_, [situation, words]) => {
+  test.each(Object.entries(open))("and holds only by its declaration if %s", (_, [situation, words]) => {
     expect(verdictsOf(situation)).toEqual(["unknown with a doubt", "violated"]);
     expect(verdictOf(situation, words)).toBe("unknown with a doubt");
     expect([verdictOf(situation, "gave up"), ...verdictsOf(situation, { code: 75 })]).toEqual(["holds", "holds"]);
@@ -191,7 +189,14 @@ describe("a driver fails", () => {
   });
 
   test("and an old error does not excuse wrong data after a retry inside TLS", () => {
-    expect(verdictOf(retriedInTls, "found 2 (last error: connection reset)", { strict: false })).toBe("violated");
+    expect(verdictOf(retriedInTls, "found 2 (last error: connection reset)")).toBe("violated");
+  });
+
+  test("and its own disk error excuses any words but a report of wrong data, even minutes later", () => {
+    const verdictWith = (words: string) => verdictOf({ events: [200], isAlone: true, diskError: "last" }, words);
+    const honest = ["", "the order has failed", "the order is lost: No space left on device"];
+    expect(honest.map(verdictWith)).toEqual(["holds", "holds", "holds"]);
+    expect(["the value is lost", "assertion failed"].map(verdictWith)).toEqual(["unknown with a doubt", "violated"]);
   });
 
   test("and a clean-up does not hide its assertion", () => {

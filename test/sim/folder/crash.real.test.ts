@@ -1,7 +1,16 @@
 /*
  * `faultline crash` on small projects. crash.long.test.ts has the searches with all faults.
  */
-import { linkSync, readdirSync, readFileSync, symlinkSync, truncateSync, utimesSync, writeFileSync } from "node:fs";
+import {
+  chmodSync,
+  linkSync,
+  readdirSync,
+  readFileSync,
+  symlinkSync,
+  truncateSync,
+  utimesSync,
+  writeFileSync,
+} from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
 import { temporaryFolder } from "../../kit/temporary-folder.ts";
@@ -26,6 +35,26 @@ describe.skipIf(lack)(`faultline crash${lack ? ` (${lack})` : ""}`, () => {
     const replay = faultlineIn(folder, ["replay", run]).text;
     expect(replay).toContain(finding);
     expect(replay).toContain("./ has changed since");
+  });
+
+  test.each([
+    ["sort a >t && mv t a && chmod 600 a", 1, /after a kill, a has the mode 6[46]4 \(old: 600, new: 600\)/],
+    ["umask 77; sort a >t && mv t a", 0, /^holds/m],
+  ])("a private file under %s", (script, status, shows) => {
+    const folder = temporaryFolder({ a: "2\n1\n" });
+    chmodSync(join(folder, "a"), 0o600);
+    const result = crashIn(folder, [...onlyKills, "--", "sh", "-c", script]);
+    expect(result).toEqual({ status, text: expect.stringMatching(shows) });
+  });
+
+  test.each([
+    ["|| n=0", 1, /give\s+--check.*^unknown /ms],
+    ["|| exit", 0, /^holds/m],
+  ])("a dated file after a failed read with %s", (handling, status, shows) => {
+    const script = `n=$(cat a) ${handling}; echo $(date +%s) $n >t && mv t a`;
+    const flags = ["--except", "kill+powerLoss+fullDisk"];
+    const result = crashIn(temporaryFolder({ a: "7\n" }), [...flags, "--", "sh", "-c", script]);
+    expect(result).toEqual({ status, text: expect.stringMatching(shows) });
   });
 
   test("it describes a crash of the command without nodes", () => {

@@ -112,7 +112,7 @@ test("a byte order mark, empty lines and the line ends of Windows change nothing
 test.each(worlds)("a buffer causes no false alarm: %o", (world) => {
   const mixedUp = [{ start: "parallel_driver_a" }, write(1).join(""), 1, read(null).join("")];
   const lost = [write(1).join(""), kill, ...check, ...read(2)];
-  for (const actions of [mixedUp, lost]) expect(checked(actions, world)).toMatch(/^unknown: .*flush each line$/);
+  for (const actions of [mixedUp, lost]) expect(checked(actions, world)).toMatch(/^unknown: .*flush each line/);
   expect(checked([write(1).join(""), end, ...check, read(null).join("")], world)).toMatch(/^violated/);
 });
 
@@ -156,9 +156,9 @@ test("a command that empties the file makes the history unknown", () => {
 });
 
 test.each(['{"saved": 1}\n', "saved 1\n", line("invoke", "enqueue", 1)])(
-  "a file with %s is an error only if a setting asks for a history",
+  "a file with %s is unknown, with or without a workload",
   (text) => {
-    expect(checked([text])).toMatch(/^untested/);
+    expect(checked([text])).toMatch(/^unknown: .*line 1.*set workload=none$/);
     expect(checked([text], { history: { workload: "set" } })).toMatch(/^unknown: .*line 1/);
   },
 );

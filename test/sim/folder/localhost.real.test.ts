@@ -38,8 +38,8 @@ describe.skipIf(lack)(`localhost${lack ? ` (${lack})` : ""}`, () => {
   const web = { ...sh("exec httpd -f -h /www"), ports: [{ published: "8080", target: 80 }] };
   const Procfile = "web: exec busybox httpd -f -p 127.0.0.1:8080 -h $TEST_DIR/www";
   test.for([
-    ["a published port", () => `${composeFolder({ web }, files, files)}:strict=true`],
-    ["a shared localhost", () => `${folderWith({ ...files, Procfile })}:strict=true,localhost=shared`],
+    ["a published port", () => composeFolder({ web }, files, files)],
+    ["a shared localhost", () => `${folderWith({ ...files, Procfile })}:localhost=shared`],
   ] as const)("a request through %s has points, and a fault interrupts it", async ([, targetOf]) => {
     const target = targetOf();
     const { lines, points } = await runOf(target);

@@ -76,7 +76,7 @@ test("without a second result, contents that may vary give no verdict, and an em
   const stamped = { old: { a: "old" }, wanted: { a: "at 10:00" }, lacksOther: true };
   const doubt = expect.stringContaining("give --check");
   expect(compared(stamped, { a: "at 10:11" }, true)).toMatchObject({ damages: [], doubt });
-  expect(compared(stamped, stamped.wanted, true)).toEqual({ damages: [], untested: [], plausible: [] });
+  expect(compared(stamped, stamped.wanted, true)).toEqual({ damages: [], untested: [] });
   expect(damaged(stamped, { a: "" })).toEqual(["file-damaged a"]);
   expect(damaged(stamped, stamped.old, true)).toEqual(["false-success a"]);
   expect(damaged({ ...stamped, lacksOther: false }, { a: "at 10:11" })).toEqual(["file-damaged a"]);
@@ -109,7 +109,7 @@ test("a removal before the output is a loss only if that output has its contents
   expect(damaged(files, {})).toEqual([]);
 });
 
-test("a result with the time in its name or its contents needs only its size", () => {
+test("a result with the time in its name or its contents needs only its size to be no proven damage", () => {
   const at = (time: number) => ({ a: `written at ${time}`, [`log${time}`]: "the same text" });
   const timed = { old: { a: "old" }, wanted: at(1), other: at(2) };
   expect(compared(timed, at(3), true)).toMatchObject({ damages: [], untested: [{ name: "a and 1 other file" }] });
@@ -119,8 +119,10 @@ test("a result with the time in its name or its contents needs only its size", (
 
 const rows = (count: number): string => " row".repeat(count);
 test.each([
-  ["another date", `333${rows(99)}`, "holds"],
-  ["a longer date", `3333${rows(99)}`, "holds"],
+  ["the same date", `111${rows(99)}`, "holds"],
+  ["another date", `333${rows(99)}`, "unknown"],
+  ["another value", `111 won${rows(98)}`, "unknown"],
+  ["a longer date", `3333${rows(99)}`, "unknown"],
   ["a shorter date", `33${rows(99)}`, "unknown"],
   ["a lost row", `111${rows(98)}`, "violated"],
   ["a repeated row", `111${rows(100)}`, "unknown"],
@@ -129,6 +131,27 @@ test.each([
   const dated = { old: { a: "old" }, wanted: { a: `111${rows(99)}` }, other: { a: `222${rows(99)}` } };
   expect(verdictOf(dated, { a }, true)).toBe(verdict);
 });
+
+test.each([
+  [0o600, 0o600, 0o644, false, ["a has the mode 644 (old: 600, new: 600)"]],
+  [0o644, 0o600, 0o644, true, ["the command exits with 0, but a has the mode 644 (old: 644, new: 600)"]],
+  [0o644, 0o600, 0o644, false, []],
+  [0o600, 0o644, 0o644, true, []],
+  [0o644, 0o644, 0o600, false, []],
+])(
+  "a file whose mode changes from %i to %i, and is %i with success %s",
+  (before, after, mode, claimsSuccess, texts) => {
+    const filesWith = (hash: string, mode: number): Versions => new Map([["a", { hash, sizeBytes: 3, mode }]]);
+    const reference = { files: filesWith("new", after), successors: new Map(), interim: new Map() };
+    const comparison = {
+      old: filesWith("old", before),
+      reference,
+      other: reference.files,
+      now: filesWith("new", mode),
+    };
+    expect(compareFiles(comparison, claimsSuccess).damages.map(({ text }) => text)).toEqual(texts);
+  },
+);
 
 test("many files of one kind share a signature", () => {
   const all = (text: string) =>

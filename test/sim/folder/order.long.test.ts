@@ -104,10 +104,10 @@ describe.skipIf(lack)(`a folder${lack ? ` (${lack})` : ""}`, () => {
     const files = { eventually_a: "rm -f t", eventually_b: '[ ! -e t ] || { echo "it is not recovered"; exit 1; }' };
     const undeclared = await search(files);
     expect([undeclared.verdict, ...doubtsIn(undeclared)]).toMatchObject([
-      "holds",
+      "unknown",
       { name: "eventually_b: it is not recovered" },
     ]);
-    expect(await search(files, `${onlyKills},checks=shared,strict=true`)).toMatchObject({ verdict: "holds" });
+    expect(await search(files, `${onlyKills},checks=shared`)).toMatchObject({ verdict: "holds" });
     expect((await search(files, `${onlyKills},checks=separate`)).causes).toEqual([
       expect.stringContaining("not recovered"),
     ]);

@@ -30,7 +30,7 @@ describe.skipIf(lack)(`a search of services${lack ? ` (${lack})` : ""}`, () => {
     const worker = "sleep 7; ask begin; sleep 100; : >/notes/expired";
     const { verdict, untested } = await search(worker, "[ ! -e /notes/expired ]", "kill+pause");
     expect([verdict, doubtsIn({ untested })]).toMatchObject([
-      "holds",
+      "unknown",
       [{ reason: expect.stringContaining("plain delay") }],
     ]);
   });
@@ -56,7 +56,7 @@ describe.skipIf(lack)(`a search of services${lack ? ` (${lack})` : ""}`, () => {
       eventually_a: client("[ -e /notes/paid ]"),
     });
     const { verdict, untested } = await searched(`${folder}:except=${others}+kill+partition`);
-    expect(verdict).toBe("holds");
+    expect(verdict).toBe("unknown");
     expect(doubtsIn({ untested }).map(({ name }) => name)).toEqual([
       "singleton_driver_a: timed out",
       "eventually_a: exit code 1",
@@ -64,15 +64,14 @@ describe.skipIf(lack)(`a search of services${lack ? ` (${lack})` : ""}`, () => {
   });
 
   test.each([
-    ["", "unknown"],
-    ["ask job;", "holds"],
-  ])("names a worker that fails after the end of the baseline: %s %s", async (work, expected) => {
-    const folder = folderWith({ ...counterFiles(`sleep 40; ${work} exit 1`), eventually_a: "true" });
+    ["exit 1", "unknown"],
+    ["ask job; exit 1", "unknown"],
+    ["ask job; exit 0", "holds"],
+  ])("with a worker that ends after the end of the baseline: %s %s", async (end, expected) => {
+    const folder = folderWith({ ...counterFiles(`sleep 40; ${end}`), eventually_a: "true" });
     const { verdict, untested } = await searched(`${folder}:except=powerLoss+kill+partition+clockJump+recovery`);
-    expect([verdict, untested.map(({ name }) => name)]).toEqual([
-      expected,
-      expect.arrayContaining(["of the failing service worker"]),
-    ]);
+    const failing = untested.flatMap(({ failingService }) => failingService ?? []);
+    expect([verdict, failing]).toEqual([expected, expected === "holds" ? [] : ["worker"]]);
   });
 
   test("counts the late steps even if its budget ends after a few runs", async () => {

@@ -35,7 +35,7 @@ async function causesUnder(change: (baseline: Plan) => Plan, files: Files): Prom
   const result = await runOf(change, files);
   const causes =
     result.verdict === "violated" ? findingsOf(result).map(({ cause }) => cause.replace(/^.*?_a: /, "")) : [];
-  if (result.verdict === "unknown" && !testedTooLittle(result)) return ["unknown"];
+  if (result.verdict === "unknown" && !testedTooLittle(result) && doubtsIn(result).length === 0) return ["unknown"];
   return [
     ...causes,
     ...doubtsIn(result).map(({ reason }) => `doubt: ${/plain delay|ends early|long outage/.exec(reason)?.[0]}`),

@@ -33,7 +33,7 @@ test.each<[{ [name: string]: string }, RegExp]>([
   [{ "docker-compose.yaml": "" }, /docker-compose.yaml: only faultline sim .*nodes:FILE/],
   [{ ".env": "except=powerloss" }, /"powerloss" is no kind of fault; .*powerLoss/],
   [{ ".env": "commandMs=5s" }, /\.env:1: commandMs=5s is no time/],
-  [{ ".env": "strict=yes" }, /\.env:1: strict=yes is not known; write strict=true or strict=false/],
+  [{ ".env": "strict=false" }, /\.env:1: strict=false is not possible.*remove that setting/],
 ])("a folder with %j is refused", (files, message) => {
   expect(() => readTestFolder(folderWith({ ...good, ...files }))).toThrow(message);
 });

@@ -23,9 +23,9 @@ describe.skipIf(lack)(`the peer of a service${lack ? ` (${lack})` : ""}`, () => 
     [{ restart: "unless-stopped" }, "holds"],
     [{ restart: "always", deploy: { restart_policy: { condition: "none" } } }, "violated"],
     [{ deploy: { restart_policy: { condition: "on-failure" } } }, "holds"],
-  ])("a strict folder obeys %j", async ([keys, expected]) => {
+  ])("a container obeys %j", async ([keys, expected]) => {
     const folder = composeFolder({ db, worker: { ...worker, ...keys } }, files);
-    const { verdict, violations } = await runOf(`${folder}:strict=true`, [kill("db")]);
+    const { verdict, violations } = await runOf(folder, [kill("db")]);
     const down = {
       text: expect.stringMatching(/^after a kill, worker stays down/),
       remedy: expect.stringMatching(/`restart: /),
@@ -33,14 +33,9 @@ describe.skipIf(lack)(`the peer of a service${lack ? ` (${lack})` : ""}`, () => 
     expect([verdict, violations]).toMatchObject([expected, expected === "holds" ? [] : [down]]);
   });
 
-  test("another folder has a doubt, and a start by Faultline may fail in both", async () => {
+  test("a start by Faultline may fail", async () => {
     const folder = composeFolder({ db, worker }, files);
-    const { verdict, untested } = await runOf(folder, [kill("db")]);
-    expect([verdict, untested.filter(({ kind }) => kind === "doubt")]).toMatchObject([
-      "holds",
-      [{ name: "worker ends with exit code 1" }],
-    ]);
-    expect((await runOf(`${folder}:strict=true`, [kill("db"), kill("worker", 1_000)])).verdict).toBe("holds");
+    expect((await runOf(folder, [kill("db"), kill("worker", 1_000)])).verdict).toBe("holds");
   });
 
   test("a search never repeats a container that ends successfully without faults", async () => {
@@ -52,7 +47,7 @@ describe.skipIf(lack)(`the peer of a service${lack ? ` (${lack})` : ""}`, () => 
         eventually_a: "sleep 9; [ $(wc -l </notes/rows) = 1 ]",
       },
     );
-    const { causes, doubts } = await searched(`${folder}:strict=true,except=longOutage+pause+partition`, {
+    const { causes, doubts } = await searched(`${folder}:except=longOutage+pause+partition`, {
       runsMax: 30,
     });
     expect([...causes, ...doubts]).toEqual([]);
@@ -79,6 +74,6 @@ describe.skipIf(lack)(`the peer of a service${lack ? ` (${lack})` : ""}`, () => 
   test("the checks wait for a long timeout, and a driver needs none", async () => {
     expect((await runOf(composeFolder(asking("timeout 120 nc"), check), powerLoss)).verdict).toBe("holds");
     const driver = { ...files, singleton_driver_a: "echo a | busybox nc db 80 | grep a" };
-    expect((await runOf(`${composeFolder({ db }, driver)}:strict=true`, powerLoss)).verdict).toBe("holds");
+    expect((await runOf(composeFolder({ db }, driver), powerLoss)).verdict).toBe("holds");
   });
 });

@@ -125,9 +125,9 @@ describe.skipIf(lack)(`the start of a folder${lack ? ` (${lack})` : ""}`, () => 
     expect(late.lines?.[0]).toMatch(/^01 /);
   });
 
-  test("a service that fails late without a fault counts as not tested", async () => {
+  test("a service that fails late without a fault is a doubt", async () => {
     const { untested } = await runOf(folderWith({ ...idle, Procfile: "worker: sleep 10; exit 1" }));
-    expect(untested).toContain("of the failing service worker");
+    expect(untested).toContain("worker ends with exit code 1 without any fault (no message)");
   });
 
   test("a new certificate is valid, also after a cached set-up", async () => {

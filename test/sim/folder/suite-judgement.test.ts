@@ -3,13 +3,14 @@
  */
 import { readFileSync } from "node:fs";
 import { describe, expect, test } from "vitest";
-import { linesOfExcusedFailures, unjudgedText } from "../../../reports/explain/excused-text.ts";
+import { linesOfExcusedFailures } from "../../../reports/explain/excused-text.ts";
 import { shown } from "../../../reports/explain/screen.ts";
 import { sumExcusedFailures } from "../../../scenarios/findings/excused-failures.ts";
 import { type ConnectionObserver, Requests } from "../../../scenarios/folder/requests/requests.ts";
 import { failedTestsOf, type SuitePass } from "../../../scenarios/folder/run/suite-pass.ts";
 import { goMessagesIn } from "../../../scenarios/folder/run/test-errors.ts";
 import { commandsIn, withCommands } from "../../../scenarios/folder/search/plans.ts";
+import { excusedFailureOf } from "../../../scenarios/folder/suite/errors.ts";
 import { brokenAmong } from "../../../scenarios/folder/suite/evidence.ts";
 import { interruptions, lateExcuses } from "../../../scenarios/folder/suite/excuses.ts";
 import { judgeSuite } from "../../../scenarios/folder/suite/judgement.ts";
@@ -174,12 +175,14 @@ test.each([
   ],
   [undefined, "got 0, want 5"],
 ])("an excused assertion has the location %s and its broken request", (location, output) => {
-  const [failure] = rulingOf(output, {}).excusedFailures;
+  const [failure] = failedIn(output).map((it) =>
+    excusedFailureOf({ ...it, violation: { rule: "", text: "", calls: [], watches: [] } }, "", logOf("get=reset")[0]),
+  );
   expect([failure?.location, failure?.fault]).toEqual([location, "when get got a connection error"]);
 });
 
 test("equal assertions in two lines of a test are listed apart, each with its fault", () => {
-  const usual = { test: "TestAdd", error: "Should be true", isAssertion: true, by: "", isUnjudged: true, runs: 1 };
+  const usual = { test: "TestAdd", error: "Should be true", isAssertion: true, by: "", runs: 1 };
   const all = ["a.go:1", "a.go:2", "a.go:2"].map((location) => ({ ...usual, location, fault: "after a kill" }));
   expect(shown(linesOfExcusedFailures({ excusedFailures: sumExcusedFailures(all) }))).toEqual([
     "excused  in 1 run, TestAdd at a.go:1: Should be true; after a kill",
@@ -280,14 +283,31 @@ test.each([
   expect(judged(passes, control, {}).excuses).toEqual(excuses);
 });
 
+function verdictOf(...given: Parameters<typeof rulingOf>): string {
+  const { violation, doubts } = rulingOf(...given);
+  return violation ? "violated" : doubts.length > 0 ? "unknown" : "holds";
+}
+
 test.each([
-  ["/a=reset", "got 0, want 5", { isUnjudged: true, isAssertion: true }],
-  ["/a=503", "curl: (22) returned error: 404", { isUnjudged: true, isAssertion: true }],
-  ["/a=503", "KeyError: 'name'", { isUnjudged: true, isAssertion: false }],
-  ["/a=503", "assert 503 == 200", { isUnjudged: false, isAssertion: true }],
-  ["/a=reset", "read: connection reset by peer", { isUnjudged: false, isAssertion: false }],
-])("after the request %s, the failure %j is listed with %j", (got, error, listed) => {
-  expect(rulingOf(error, { usual: "/a=200", got }).excusedFailures).toMatchObject([listed]);
+  ["/a=reset", "got 0, want 5", "unknown"],
+  ["/a=503", "curl: (22) returned error: 404", "unknown"],
+  ["/a=503", "KeyError: 'name'", "unknown"],
+  ["/a=503", "the index has answered 503\nassert 404 == 200", "unknown"],
+  ["/a=503", "curl: (22) returned error: 503\nFAIL: the stock is empty", "holds"],
+  ["/a=503", "assert 503 == 200", "holds"],
+  ["/a=reset", "read: connection reset by peer", "holds"],
+  ["get=reset", "ConnectionError: Connection reset by peer", "holds"],
+  ["get=reset", "connection reset by peer\ngot 0, want 5", "unknown"],
+  ["get=reset", "assert 404 == 200", "unknown"],
+])("after the request %s, the failure %j gives %s", (got, error, verdict) => {
+  expect(verdictOf(error, { usual: got.replace(/=.*/, "=200"), got })).toBe(verdict);
+});
+
+test("the pattern in a doubt allows that error with other ids, and no other status", () => {
+  const reason = rulingOf("assert get(user81f3) + 503 == 200", {}).doubts[0]?.reason ?? "";
+  const allowError = /--allow-error '(.*)'$/.exec(reason)?.[1] ?? expect.unreachable(reason);
+  const verdicts = [503, 404].map((status) => verdictOf(`assert get(user77aa) + ${status} == 200`, { allowError }));
+  expect(verdicts).toEqual(["holds", "violated"]);
 });
 
 test.each([
@@ -310,6 +330,7 @@ describe.each([
 ])("a test that repeats a failed request in %s", (_, usual, got) => {
   test.each([
     ["ConnectionError: redis is unreachable", "ConnectionError"],
+    ["ConnectionError: 0 bytes were read", ""],
     ["the store is unavailable", "unavailable"],
   ])("keeps its excuse with the error %j and the allowed errors %j", (error, allowError) => {
     const { violation, excuses } = rulingOf(error, { usual, got, allowError });
@@ -317,10 +338,11 @@ describe.each([
   });
 
   test.each([
-    ["assert 0 == 1", ""],
-    ["assert 0 == 1", "ConnectionError"],
-  ])("is a finding with the error %j and the allowed errors %j", (error, allowError) => {
-    expect(rulingOf(error, { usual, got, allowError }).violation?.text).toMatch(/repeated with success/);
+    ["assert 503 == 200", "", "unknown"],
+    ["assert False", "", "unknown"],
+    ["assert False", "ConnectionError", "violated"],
+  ])("has with the error %j and the allowed errors %j the verdict %s", (error, allowError, verdict) => {
+    expect(verdictOf(error, { usual, got, allowError })).toBe(verdict);
   });
 });
 
@@ -366,9 +388,9 @@ describe("a test of Go", () => {
   ])("is a finding in %j", (lines, words) => expect(remedyOf(lines)).toContain(words));
 });
 
-test("a result shows five distinct excused failures, with assertions first, and says that they were not judged", () => {
+test("a result shows five distinct excused failures, with assertions first", () => {
   const errors = ["reset 10.0.0.1:4001", "reset 10.0.0.1:4002", "EOF", "late", "closed", "assert 503", "assert 404"];
-  const usual = { test: "a", by: "", isUnjudged: true, runs: 1 };
+  const usual = { test: "a", by: "", runs: 1 };
   const all = errors.map((error) => ({ ...usual, error, isAssertion: error.startsWith("assert") }));
   const kept = { ...usual, error: "assert 503", isAssertion: true, replay: "faultline replay x" };
   const excusedFailures = sumExcusedFailures([kept, ...all]);
@@ -381,5 +403,4 @@ test("a result shows five distinct excused failures, with assertions first, and 
     "excused  in 1 run, a: late",
     "excused  1 more, which --verbose and the report list",
   ]);
-  expect(unjudgedText({ excusedFailures })).toMatch(/6 excused failures were not judged.*--allow-error/);
 });

@@ -5,6 +5,7 @@ import assert from "node:assert";
 import { appendFileSync, cpSync, readdirSync, utimesSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, onTestFinished, test } from "vitest";
+import { doubtsIn } from "../../../scenarios/findings/untested.ts";
 import { baselinesOf, withCommands } from "../../../scenarios/folder/search/plans.ts";
 import { interruptions, lateExcuses } from "../../../scenarios/folder/suite/excuses.ts";
 import type { PointFaultKind } from "../../../scenarios/plan/folder-plan.ts";
@@ -117,21 +118,21 @@ describe.skipIf(lack)(`a test suite${lack ? ` (${lack})` : ""}`, () => {
   });
 
   test.each([
-    ["hides", [], [], ["insert: assert unavailable == no", "lookup: assert no == ye"]],
+    ["hides", [], [], ["assert unavailable == no", "assert no == ye"]],
     ["hides", ["unavailable"], ["after a kill, the test lookup fails: assert no == ye"], []],
     ["", ["503", "unavailable"], [], []],
   ])("in the application's process, with BUG=%s and the allowed errors %j", async (bug, allowError, found, listed) => {
     const { under } = await shopWith("insert lookup", bug, { allowError });
-    const { checks, excusedFailures = [] } = await under("kill", "add row", "db");
+    const { checks, untested = [] } = await under("kill", "add row", "db");
     expect(checks.flatMap(({ violations }) => violations.map((it) => it.text.split(";")[0]))).toEqual(found);
-    expect(excusedFailures.map((it) => it.isUnjudged && `${it.test}: ${it.error}`)).toEqual(listed);
+    expect(doubtsIn({ untested }).map(({ name }) => name.split(": ")[1])).toEqual(listed);
   });
 
   test("may still meet expired data after a held request, if only some errors are allowed", async () => {
     const { under } = await shopWith("session", "", { allowError: ["503"] });
     expect(await under("lateRequest", "GET /session", "test")).toMatchObject({
       verdict: "holds",
-      excusedFailures: [{ test: "session", by: interruptions.late, isUnjudged: false }],
+      excusedFailures: [{ test: "session", by: interruptions.late }],
     });
   });
 

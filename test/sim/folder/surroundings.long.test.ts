@@ -31,8 +31,8 @@ describe.skipIf(lack)(`the user's surroundings${lack ? ` (${lack})` : ""}`, () =
       "a safe write on an error path is a doubt",
       [],
       `${put} || { put status failed; exit 1; }`,
-      0,
-      /^doubt +status.*--ignore/ms,
+      1,
+      /^ +unknown .*status.*--ignore/ms,
     ],
     ["a write in place there is damage", [], `${put} || { echo failed >status; exit 1; }`, 1, /error: status$/m],
     [

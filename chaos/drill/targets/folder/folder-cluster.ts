@@ -16,6 +16,7 @@ import { ready, type Work } from "../../../../scenarios/drive/work.ts";
 import type { Untested } from "../../../../scenarios/findings/untested.ts";
 import { type TestFolder, testMachine } from "../../../../scenarios/folder/folder.ts";
 import { FolderRun } from "../../../../scenarios/folder/run/folder-run.ts";
+import type { Course } from "../../../../scenarios/folder/run/long-outages.ts";
 import type { CommandObserver, RunningCommand } from "../../../../scenarios/folder/run/port.ts";
 import { unreported } from "../../../../scenarios/history/operations.ts";
 import type { PlannedFault } from "../../../../scenarios/plan/faults.ts";
@@ -41,6 +42,8 @@ export interface FolderParts {
   readonly folder: TestFolder;
   readonly untested: readonly Untested[];
   readonly onPoint: (point: DrillPoint) => void;
+  /** Follows a complete run of services. */
+  readonly onCourse: (course: Course) => void;
   readonly onSetupReport: () => void;
   readonly onFirstEnd: (text: string) => void;
 }
@@ -175,6 +178,7 @@ export class FolderCluster extends Cluster {
     for (const [name, status] of this.#earlyEnds) this.#passEnd(name, status);
     const tracked: DrivenRun["makeFault"] = (fault) => workOf(() => (this.#making = promiseOf(makeFault(fault))));
     yield* load.drive({ log, record, makeFault: tracked }, faults);
+    if (load.course !== undefined) this.#parts.onCourse(load.course);
   }
 
   #runService(name: string): void {

@@ -11,6 +11,8 @@ import { isExcepted } from "../../../../scenarios/folder/except.ts";
 import type { TestFolder } from "../../../../scenarios/folder/folder.ts";
 import { testMachine } from "../../../../scenarios/folder/folder.ts";
 import { pointFaultsWith } from "../../../../scenarios/folder/point-fault-table.ts";
+import type { Course } from "../../../../scenarios/folder/run/long-outages.ts";
+import { compareWithControls, revised } from "../../../../scenarios/folder/search/controls.ts";
 import { commandsIn, misfitOf } from "../../../../scenarios/folder/search/plans.ts";
 import { roundsScenarioOf } from "../../../../scenarios/folder/search/rounds.ts";
 import type { Plan } from "../../../../scenarios/plan/plan.ts";
@@ -41,6 +43,10 @@ export function folderTarget(folder: TestFolder, fileSystem: Plan["fileSystem"])
     throw new OptionError(`${name} is in ${hiding}, but each machine has its own ${hiding}; copy the folder elsewhere`);
   /** Those of the last run. */
   let points: DrillPoint[] = [];
+  let course: Course | undefined;
+  const onCourse = (ended: Course): void => {
+    course = ended;
+  };
   let reportsSetup = false;
   const onSetupReport = (): void => {
     reportsSetup = true;
@@ -65,10 +71,18 @@ export function folderTarget(folder: TestFolder, fileSystem: Plan["fileSystem"])
     tested: async () => ({ program: name, commands: hash, flags: [] }),
     survey: (drill, world) =>
       surveyFolder(folder, async (plan) => ({ result: await drill(plan), points, reportsSetup }), world),
+    async withControls(result, drill) {
+      if (course === undefined) return result;
+      const steps = compareWithControls(result.plan, course, result.checks);
+      let step = steps.next();
+      while (!step.done) step = steps.next((await drill(step.value)).checks);
+      return revised(result, step.value);
+    },
     open(options) {
       points = [];
+      course = undefined;
       runs += 1;
-      return open({ folder, onSetupReport, onFirstEnd, onPoint: (point) => points.push(point) }, options);
+      return open({ folder, onCourse, onSetupReport, onFirstEnd, onPoint: (point) => points.push(point) }, options);
     },
   };
 }

@@ -6,10 +6,16 @@ import { resultOf } from "../../../../scenarios/check/verdict.ts";
 import { sumExcused } from "../../../../scenarios/drive/excuses/ledger.ts";
 import { verdictOfRun } from "../../../../scenarios/findings/run-verdict.ts";
 import { commandsCheck } from "../../../../scenarios/folder/run/command-check.ts";
+import { type EarlyReport, judgeEarlyReports } from "../../../../scenarios/folder/run/early-report.ts";
 import { FolderRun } from "../../../../scenarios/folder/run/folder-run.ts";
 import type { Course } from "../../../../scenarios/folder/run/long-outages.ts";
 import type { SuitePass } from "../../../../scenarios/folder/run/suite-pass.ts";
-import { compareWithControls, doubtCopies, type Revised } from "../../../../scenarios/folder/search/controls.ts";
+import {
+  compareWithControls,
+  doubtCopies,
+  revised,
+  withoutFaults,
+} from "../../../../scenarios/folder/search/controls.ts";
 import { judgeSuite, type SuiteRuling } from "../../../../scenarios/folder/suite/judgement.ts";
 import type { Plan } from "../../../../scenarios/plan/plan.ts";
 import type { RunResult, StoryStep } from "../../../../scenarios/run.ts";
@@ -25,12 +31,14 @@ export interface FolderRecord {
   /** Undefined if the run has ended early, or has no services. */
   readonly course?: Course | undefined;
   readonly passes: readonly SuitePass[];
+  readonly earlyReports?: readonly EarlyReport[];
+  readonly usualLines?: readonly string[] | undefined;
   /** The steps for a report. A result gets them only if it is violated before the control runs. */
   readonly story?: RunResult["story"] | undefined;
 }
 
 /** What a control run has shown. */
-type Control = Pick<FolderRecord, "passes"> & Pick<Result, "checks">;
+type Control = Pick<FolderRecord, "passes" | "usualLines"> & Pick<Result, "checks">;
 
 /** Many failed runs need the same controls, and so does the run that explains one of them. Their plans are the keys. */
 const known = new Map<string, Control>();
@@ -45,36 +53,50 @@ export const keyOfControl = (plan: Plan): string =>
 /** Call it at the end of a run. */
 export function recordOf({ server, run }: GuestWorld): FolderRecord {
   if (!run.isComplete || !(server.ownLoad instanceof FolderRun)) return { passes: [] };
-  const { course, passes } = server.ownLoad;
+  const [{ course }, { passes, earlyReports, usualLines }] = [server.ownLoad, server.ownLoad.record];
+  const mayFail = passes.some((it) => it.failure) || earlyReports.some((it) => it.violation);
   return {
     course,
     passes,
-    story: passes.some((it) => it.failure) ? server.storyOf?.(run.recorder.history) : undefined,
+    earlyReports,
+    usualLines,
+    story: mayFail ? server.storyOf?.(run.recorder.history) : undefined,
   };
 }
 
 /** @returns also the number of controls that no other run shares, which a search must count */
 export async function withControls(
   result: Result,
-  { course, passes, story = [] }: FolderRecord,
+  { course, passes, earlyReports = [], usualLines, story = [] }: FolderRecord,
   run: RunPlan,
 ): Promise<{ readonly result: Result; readonly ownControls?: number }> {
   const { plan, checks } = result;
   if (plan.commands?.passesShared && plan.folder) return { result: revised(result, doubtCopies(checks)) };
   if (course === undefined) return { result };
   if (isFaultless(plan)) {
-    remember(plan, { passes, checks });
+    remember(plan, { passes, usualLines, checks });
     return { result };
   }
   const ownControls = new Set<string>();
   const controlOf = async (control: Plan): Promise<Control> => {
     if (!isFaultless(control)) ownControls.add(keyOfControl(control));
-    const look = (world: GuestWorld) => ({ passes: recordOf(world).passes, checks: resultOfWorld(world).checks });
+    const look = (world: GuestWorld): Control => {
+      const { passes, usualLines } = recordOf(world);
+      return { passes, usualLines, checks: resultOfWorld(world).checks };
+    };
     return known.get(keyOfControl(control)) ?? remember(control, await run(control, look));
   };
   if (passes.length === 0) {
     const checksOf = async (control: Plan) => (await controlOf(control)).checks;
-    return { result: revised(result, await drive(compareWithControls(plan, course, checks), checksOf)) };
+    let judged = result;
+    if (earlyReports.length > 0) {
+      const ruling = judgeEarlyReports(earlyReports, (await controlOf(withoutFaults(plan))).usualLines ?? []);
+      judged = {
+        ...(ruling.violation && { story }),
+        ...withRuling(result, { ...ruling, excuses: [], excusedFailures: [] }),
+      };
+    }
+    return { result: revised(judged, await drive(compareWithControls(plan, course, judged.checks), checksOf)) };
   }
   const ruling = await drive(judgeSuite(plan, course, passes), async (control) => (await controlOf(control)).passes);
   const { pass } = ruling;
@@ -120,9 +142,4 @@ function withRuling(result: Result, { violation, excuses, excusedFailures, doubt
     ...(excused && { excused }),
     ...(excusedFailures.length > 0 && { excusedFailures }),
   };
-}
-
-function revised(result: Result, { checks, untested }: Revised): Result {
-  if (untested.length === 0) return result;
-  return { ...result, ...verdictOfRun({ ...result, checks, untested: [...(result.untested ?? []), ...untested] }) };
 }

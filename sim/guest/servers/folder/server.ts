@@ -217,7 +217,7 @@ export class GuestFolder implements GuestServer {
   }
 
   get survey(): Survey {
-    const [{ hasServiceFailed, passes }, { folder }] = [this.ownLoad, this.#parts];
+    const [{ hasServiceFailed }, { passes }, { folder }] = [this.ownLoad, this.ownLoad.record, this.#parts];
     const isInServer = [...placesOf(folder).values()].some(({ service }) => !clientsOf(folder).includes(service));
     const suite = passes.map(({ requests, output, failedTests }) => ({
       hasFailed: failedTests.length > 0,

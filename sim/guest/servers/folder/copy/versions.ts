@@ -158,6 +158,7 @@ function placed(node: Leaf, path: string, role: Role, old?: Version): Version {
   const isLonger = old !== undefined && version.sizeBytes > old.sizeBytes;
   return {
     ...version,
+    mode: node.type === "file" ? node.permissions : undefined,
     extendsOld: node.type === "file" && (isLonger ? describe(node, old.sizeBytes) : version).hash === old?.hash,
     isSealed: indexOfGit.test(path) && endsWithChecksum(bytesOf(node)),
     isOutside: role === "outside",
