@@ -11,7 +11,7 @@
  * Segments grow ahead of their content by blocks of zeros, so that most syncs change no file metadata. The last record
  * of a segment may therefore be followed by zeros. The log format distinguishes records from zeros.
  *
- * A write that fails because the disk is full frees the reserve (disk-reserve.ts) and is repeated once. Any other
+ * A write that fails because the disk is full is repeated until it fits (disk-reserve.ts). Any other
  * failed call and every failed sync is final: nothing is retried or written afterwards, and the owner is notified once.
  * After a failed fsync the kernel may have dropped the dirty pages, so that a second fsync would succeed although data
  * is lost.
@@ -59,7 +59,7 @@ export interface LogDiskOptions {
   /** Called at most once. Nothing is written afterwards. */
   readonly onFailure: (error: Error) => void;
   /** Absent: a full disk is a failure. */
-  readonly reserve?: Pick<DiskReserve, "explains" | "takeReserve" | "beforeGrowth" | "isFull">;
+  readonly reserve?: Pick<DiskReserve, "withSpace" | "endWaiting" | "beforeGrowth" | "isFull">;
   readonly points?: Pick<FaultPoints, "takeSyncFailure" | "slowSyncMs" | "holdsSyncs">;
   /** Absent: all syncs run on a thread. */
   readonly policy?: Pick<SyncPolicy, "choose" | "noteSync">;
@@ -166,8 +166,9 @@ export class LogDisk {
     while (this.#running !== undefined) await this.#running;
   }
 
-  /** Waits for all writes, then closes the files. */
+  /** Waits for all writes, then closes the files. A write that waits for space fails. */
   async close(): Promise<void> {
+    this.#options.reserve?.endWaiting();
     await this.settle();
     for (const segment of this.#segments.values()) closeSync(segment.handle);
     this.#segments.clear();
@@ -307,19 +308,9 @@ export class LogDisk {
     return Math.min(Math.ceil((end + 1) / stepBytes) * stepBytes, Math.max(segment.expectedBytes, end));
   }
 
-  /**
-   * Repeats the call once after freeing the reserve, if the disk is full. The second attempt overwrites what the first
-   * one wrote. It is worth making even without a reserve: an attempt to restore the reserve may have held the space.
-   */
-  async #withReserve<Result>(body: () => Result | Promise<Result>): Promise<Result> {
-    try {
-      return await body();
-    } catch (error) {
-      const { reserve } = this.#options;
-      if (reserve === undefined || !reserve.explains(error)) throw error;
-      reserve.takeReserve();
-      return await body();
-    }
+  #withReserve<Result>(body: () => Result | Promise<Result>): Result | Promise<Result> {
+    const { reserve } = this.#options;
+    return reserve === undefined ? body() : reserve.withSpace(body);
   }
 
   async #segment(name: string): Promise<OpenSegment> {

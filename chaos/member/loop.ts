@@ -42,7 +42,7 @@ export interface LoopOptions {
   readonly commitWrites: number;
   readonly backend: LmdbBackend;
   readonly disk: Pick<LogDisk, "write">;
-  readonly reserve: Pick<DiskReserve, "explains" | "noteFailedCommit" | "beforeGrowth" | "isFull">;
+  readonly reserve: Pick<DiskReserve, "explains" | "noteFailedCommit" | "beforeGrowth" | "isFull" | "checkSpace">;
   readonly network: Pick<PeerNetwork, "send" | "delivering">;
   readonly callBridge: Pick<CallBridge, "reply" | "streamReply" | "streamEnded">;
   readonly passwords: Pick<Passwords, "hash" | "check">;
@@ -110,6 +110,9 @@ export class Loop {
    */
   step(input: UntimedInput): void {
     if (this.#stopped) return;
+    // A chunk that cannot be written would stop the member. The leader sends a lost one again.
+    const isChunk = input.type === "peerMessage" && input.message.type === "snapshotChunk";
+    if (isChunk && !this.#options.reserve.checkSpace()) return;
     this.#waiting.push(input);
     this.#schedule();
   }

@@ -95,7 +95,8 @@ export async function openDataDirectory(
   const lock = await lockAll(flags, log);
   try {
     const points = new FaultPoints(process.env[faultPointsVariable]);
-    const reserve = new DiskReserve({ directory: walHome ?? memberDirectory, beside: memberDirectory, points });
+    const onWait = (error: unknown): void => log.error("waiting for disk space", { error: messageOf(error) });
+    const reserve = new DiskReserve({ directory: walHome ?? memberDirectory, beside: memberDirectory, points, onWait });
     const walDirectory = walDirectoryOf(memberDirectory, walHome);
     const backendDirectory = join(memberDirectory, "snap");
     const found = readIdentity(memberDirectory);
@@ -146,10 +147,11 @@ export async function openDataDirectory(
         `database file (${join(backendDirectory, "db-1", "data.mdb")}) of the backend is missing; ${replacementRemedy}`,
       );
     }
-    const disk = await evidenceOf({ walDirectory, identityPath: identityPathOf(memberDirectory) }, flags, log);
+    const paths = { walDirectory, identityPath: identityPathOf(memberDirectory) };
+    const disk = await reserve.withSpace(() => evidenceOf(paths, flags, log));
     const { backend } = openBackend(backendDirectory);
     const identity = { ...found, incarnation: beginIncarnation(found.incarnation) };
-    writeIdentity(memberDirectory, identity);
+    await reserve.withSpace(() => writeIdentity(memberDirectory, identity));
     return { identity, disk, backend, segments, walDirectory, lock, reserve, points };
   } catch (error) {
     lock.release();

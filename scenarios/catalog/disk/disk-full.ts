@@ -3,8 +3,8 @@
  * raises the NOSPACE alarm while it still can. From then on every member refuses requests that add bytes, while reads,
  * deletes and compactions continue.
  *
- * An operator frees space and disarms the alarm, and writes continue. If the reserved space is used up first, the
- * member ends. It restarts with everything it acknowledged.
+ * An operator frees space and disarms the alarm, and writes continue. If the reserved space is used up first, a
+ * real member waits for space. A simulated one ends, and restarts with everything it acknowledged.
  */
 
 import { scenario } from "../../authoring/define-scenario.ts";

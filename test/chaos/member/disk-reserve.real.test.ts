@@ -2,7 +2,7 @@
  * A real member on a full or failing disk: simulated by fault points, and on a small disk where one can be mounted.
  */
 import { spawnSync } from "node:child_process";
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, readFileSync, rmSync, statSync, truncateSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, describe, expect, test } from "vitest";
@@ -144,6 +144,37 @@ describe("a full disk", () => {
     const lines = alone.member.log.split("\n").filter((line) => line.includes("{"));
     for (const line of lines) expect(JSON.parse(line)).toHaveProperty("msg");
   });
+
+  onSmallDisk("stops no member that restarts while another program takes all space that becomes free", async (disk) => {
+    const { member, client } = await startAlone(join(disk, "data"));
+    await call(client, putOf("k", "v"));
+    const restart = async (): Promise<void> => {
+      await member.end("SIGKILL");
+      fill(disk);
+      member.start();
+    };
+    await restart();
+    await member.logged("serving client traffic insecurely", 2);
+    // Each of these deletions makes the log grow.
+    const removeLarge = () => call(client, remove("x".repeat(20_000)));
+    for (let round = 0; round < 5; round++) {
+      fill(disk);
+      expect(isAnswered(await removeLarge())).toBe(true);
+    }
+
+    // Without a reserve, the start and the log wait.
+    rmSync(join(disk, "data", "member", "reserve"));
+    fill(disk);
+    const waiting = removeLarge();
+    await member.logged("waiting for disk space");
+    truncateSync(join(disk, "filler"), statSync(join(disk, "filler")).size - 100_000);
+    expect(isAnswered(await waiting)).toBe(true);
+    await restart();
+    await member.logged("waiting for disk space", 2);
+    rmSync(join(disk, "filler"));
+    await member.logged("serving client traffic insecurely", 3);
+    expect(isAnswered(await call(client, get("k")))).toBe(true);
+  });
 });
 
 describe("a failing sync", () => {
@@ -168,7 +199,7 @@ describe("a failing sync", () => {
 
 /** Takes all free space. The member may take some meanwhile, so the size is not computed beforehand. */
 function fill(directory: string): void {
-  const write = () => writeFileSync(join(directory, "filler"), new Uint8Array(smallDiskBytes));
+  const write = () => writeFileSync(join(directory, "filler"), new Uint8Array(smallDiskBytes), { flag: "a" });
   expect(write).toThrow("ENOSPC");
 }
 

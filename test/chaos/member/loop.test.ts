@@ -2,12 +2,12 @@
  * The loop that connects a member with disk, network and clients.
  */
 import { expect, test } from "vitest";
-import { Loop, type LoopOptions } from "../../../chaos/member/loop.ts";
+import { Loop, type LoopOptions, type UntimedInput } from "../../../chaos/member/loop.ts";
 
 const turn = (): Promise<void> => new Promise((resolve) => setImmediate(() => setImmediate(resolve)));
 
 /** Returns a loop whose member has `postponed` additional steps to do. */
-function loopOf(postponed: number) {
+function loopOf(postponed: number, reserve = { checkSpace: (): boolean => true }) {
   let left = postponed;
   const steps: number[] = [];
   const member = {
@@ -20,7 +20,7 @@ function loopOf(postponed: number) {
       return left > 0;
     },
   };
-  const world = { clock: { nowMs: () => 0 }, backend: { pendingWrites: 0 }, commitWrites: 1 };
+  const world = { clock: { nowMs: () => 0 }, backend: { pendingWrites: 0 }, commitWrites: 1, reserve };
   return { loop: new Loop(member, world as unknown as LoopOptions), steps };
 }
 
@@ -32,6 +32,18 @@ test("inputs of one turn are one step", async () => {
   loop.step({ type: "tick" });
   await turn();
   expect(steps).toEqual([2, 1]);
+});
+
+test("a chunk of a snapshot reaches the member only while its disk has space", async () => {
+  let hasSpace = false;
+  const { loop, steps } = loopOf(0, { checkSpace: () => hasSpace });
+  const chunk = { type: "peerMessage", message: { type: "snapshotChunk" } } as UntimedInput;
+  for (hasSpace of [false, true]) {
+    loop.step(chunk);
+    loop.step({ type: "tick" });
+    await turn();
+  }
+  expect(steps).toEqual([1, 2]);
 });
 
 test("a member with postponed work gets further steps, and inputs that arrive meanwhile", async () => {

@@ -2,7 +2,7 @@
  * When a member repeats a commit that did not fit on its disk. LMDB prints lines for each failure, so attempts are rare.
  * A failed attempt keeps the space that it has taken, so none may run while the log lives on the reserve.
  */
-import { existsSync } from "node:fs";
+import { existsSync, statSync } from "node:fs";
 import { constants } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test, vi } from "vitest";
@@ -22,7 +22,7 @@ function onFullDisk() {
   reserve.watch({ onChange: (isFull) => reports.push(isFull), onCheck: commit });
   setFaultPoints(path, new Map([["no-room", undefined]]));
   const hasReserve = (): boolean => existsSync(join(directory, "reserve"));
-  return { reserve, commit, reports, hasReserve, makeRoom: () => setFaultPoints(path, new Map()) };
+  return { reserve, commit, reports, hasReserve, directory, makeRoom: () => setFaultPoints(path, new Map()) };
 }
 
 test("a failed commit is repeated after 10 s, or as soon as there is more space", () => {
@@ -43,7 +43,8 @@ test("a failed commit is repeated after 10 s, or as soon as there is more space"
 
 test("no commit takes the space that the reserve has freed for the log", () => {
   const { reserve, commit, reports, hasReserve, makeRoom } = onFullDisk();
-  reserve.takeReserve();
+  reserve.release();
+  reserve.noteFailedCommit();
   vi.advanceTimersByTime(60_000);
   expect([hasReserve(), commit.mock.calls.length]).toEqual([false, 0]);
   makeRoom();
@@ -51,6 +52,18 @@ test("no commit takes the space that the reserve has freed for the log", () => {
   vi.advanceTimersByTime(250);
   expect(commit.mock.results).toEqual([{ type: "return", value: true }]);
   expect(reports).toEqual([true, false]);
+});
+
+test("a write on a full disk takes only a piece of the reserve, which comes back with free space", async () => {
+  const { reserve, reports, directory, makeRoom } = onFullDisk();
+  const size = (): number => statSync(join(directory, "reserve")).size;
+  const whole = size();
+  await reserve.withSpace(() => reserve.beforeGrowth(20_000));
+  expect([whole - size(), reports]).toEqual([48 * 1024, [true]]);
+  expect(reserve.checkSpace()).toBe(false);
+  makeRoom();
+  vi.advanceTimersByTime(250);
+  expect(size()).toBe(whole);
 });
 
 test("a disk with free space stays full while commits fail, as under a quota", () => {
