@@ -62,7 +62,7 @@ test("a member whose committed entries the others have lost does not blame its o
     /one of them has lost what it had acknowledged .* its disk was rolled back .* may be the only one with some acknowledged writes/,
   );
   expect(divergenceText({ type: "loss", from }, id, members)).toMatch(
-    /its disk is restored from a time before the others.* --apply-log .* has a --wal-dir, first copy .* no majority .* lost-quorum/,
+    /its disk is restored from a time before the others.* --skip-hash-check .* as --source-wal-dir.* no majority .* lost-quorum/,
   );
 });
 
