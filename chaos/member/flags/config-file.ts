@@ -57,13 +57,15 @@ export function configOf(text: string, path: string): FileRead {
   const options = { schema: "failsafe", customTags: ["null" as const], merge: true, lineCounter, prettyErrors: false };
   const document = yaml().parseDocument(text, options);
   const placeAt = (offset: number): string => `${path}:${lineCounter.linePos(offset).line}`;
+  // The library quotes the source after a colon, and takes a password that begins with `*` or `|` for syntax.
+  const shown = (message: string): string => (text.includes("password") ? message.replace(/: .*/s, "") : message);
   const [broken] = document.errors;
-  if (broken !== undefined) refuse(`${placeAt(broken.pos[0])}: ${broken.message}`);
+  if (broken !== undefined) refuse(`${placeAt(broken.pos[0])}: ${shown(broken.message)}`);
   let content: unknown;
   try {
     content = document.toJS({ mapAsMap: true });
   } catch (error) {
-    refuse(`${path}: ${messageOf(error)}`);
+    refuse(`${path}: ${shown(messageOf(error))}`);
   }
   const reader = new FileReader((keys) => placeAt(offsetOf(document.contents, keys) ?? 0));
   if (content instanceof Map) reader.readTop(content);

@@ -20,6 +20,12 @@ function refusal(text: string): string {
   }
 }
 
+test.each(["*hush", "|hush", "!a!hush", "@hush"])("the error for the password %s does not show it", (password) => {
+  const error = refusal(`discovery-config:\n  password: ${password}\n`);
+  expect(error).toMatch(/^f\.yml/);
+  expect(error).not.toContain("hush");
+});
+
 describe("keys", () => {
   test("are names of flags, their values those of the command line", () => {
     expect(
