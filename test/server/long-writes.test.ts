@@ -59,7 +59,7 @@ const writes: [string, Request][] = [
 ];
 
 test.each(writes)("%s is invisible to reads, hashes and snapshots until its last slice", (_kind, request) => {
-  const { cluster, member, settle, before } = filled();
+  const { cluster, member, settle, before } = filled({ requestTimeoutMs: 60_000 });
   const [hash, content] = [member.running.runningHash(), contentOf(member.backend)];
   const id = cluster.submit(member, request);
   expect(pairs(cluster.call(member, all))).toHaveLength(keys.length);
