@@ -11,8 +11,6 @@ import { ClusterError, OptionError } from "./cluster-error.ts";
 import { askVersion, type Release, type StockEtcd } from "./member-program.ts";
 import { programNamed } from "./programs.ts";
 
-export const stockEtcdBinary = "/usr/bin/etcd";
-
 /** Compiles a program of the release or checkout in a text such as `etcd@3.7.5`, and returns its path. */
 export type CompileEtcd = (target: string, name: "etcd" | "etcdctl" | "etcdutl") => Promise<string>;
 
@@ -23,7 +21,7 @@ export const failpointVariable = "GOFAIL_HTTP";
 const configuring = /^(?:ETCD_(?!UNSUPPORTED_ARCH)|NOTIFY_SOCKET$|(?:https?|all)_proxy$)/i;
 
 /**
- * Finds the binary: the given path, FAULTLINE_ETCD, Debian's path, then PATH.
+ * Finds the binary: the given path, FAULTLINE_ETCD, then PATH.
  *
  * @throws OptionError with the remedy
  */
@@ -31,7 +29,8 @@ export function findEtcd(
   given = process.env["FAULTLINE_ETCD"] || undefined,
   remedy = "install etcd-server or set FAULTLINE_ETCD to the binary",
 ): string {
-  const binary = given ?? (isExecutable(stockEtcdBinary) ? undefined : programNamed("etcd")) ?? stockEtcdBinary;
+  const binary = given ?? programNamed("etcd");
+  if (binary === undefined) throw new OptionError(`PATH has no etcd; ${remedy}`);
   if (isExecutable(binary)) return binary;
   const problem = existsSync(binary) ? "is not an executable file" : "does not exist";
   throw new OptionError(`${binary} ${problem}; ${remedy}`);
@@ -53,7 +52,7 @@ export function etcdAt(binary: string, otherBinaries: readonly string[] = []): S
     otherReleases: otherBinaries.map((other) => etcdAt(other)),
     command: (flags = []) => ({ command: binary, args: flags }),
     environment: () => Object.fromEntries(Object.entries(process.env).filter(([name]) => !configuring.test(name))),
-    selection: () => (binary === stockEtcdBinary ? {} : { FAULTLINE_ETCD: resolve(binary) }),
+    selection: () => (binary === programNamed("etcd") ? {} : { FAULTLINE_ETCD: resolve(binary) }),
     tools() {
       const find = (name: string) => [join(dirname(binary), name)].find(existsSync) ?? programNamed(name);
       // Before 3.5, etcdctl has the commands of etcdutl.

@@ -157,7 +157,7 @@ const targetForms = [
   {
     name: "binary",
     pattern: /^etcd$/,
-    help: "etcd (the binary in FAULTLINE_ETCD, else /usr/bin/etcd, else the one in PATH)",
+    help: "etcd (the binary in FAULTLINE_ETCD, else the first one in PATH)",
     elsewhere: "An installed etcd runs in faultline sim and drill",
   },
   {

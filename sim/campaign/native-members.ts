@@ -16,7 +16,7 @@ import type { NativeCommand } from "../guest/native/command.ts";
 import { homePath } from "../guest/native/kernel/system-files.ts";
 import { findProgram } from "../guest/native/search-path.ts";
 import { whyNoNativeGuests } from "../guest/native/support.ts";
-import { isOwnBuild, ownCommand, usualBinary } from "../guest/servers/etcd/etcd-program.ts";
+import { isOwnBuild, ownCommand } from "../guest/servers/etcd/etcd-program.ts";
 import { binaryCommandOf, runBriefly } from "../guest/servers/etcd/launch/native.ts";
 import { installMember, memberCommandOf } from "../guest/servers/etcd/launch/own-member.ts";
 import { presentProcessor } from "../guest/servers/store/native-programs.ts";
@@ -37,9 +37,13 @@ function chosenMember(): string {
   return script ? resolve(script) : ownCommand;
 }
 
+const etcdRemedy = "install etcd-server or set FAULTLINE_ETCD to the binary";
+
 function chosenBinary(): string {
   const given = process.env["FAULTLINE_ETCD"];
-  return given ? resolve(given) : (findProgram(usualBinary) ?? findProgram("etcd") ?? usualBinary);
+  const binary = given ? resolve(given) : findProgram("etcd");
+  if (binary !== undefined) return binary;
+  throw new UsageError(`--target etcd: PATH has no etcd; ${etcdRemedy}`);
 }
 
 function memberBuildOf(source: string): Build {
@@ -76,7 +80,7 @@ function bundleOf(script: string): string {
 
 function binaryBuildOf(source: string): Build {
   const refusal = (problem: string): UsageError =>
-    new UsageError(`--target etcd: ${source} ${problem}; install etcd-server or set FAULTLINE_ETCD to the binary`);
+    new UsageError(`--target etcd: ${source} ${problem}; ${etcdRemedy}`);
   requireNativeGuests("a binary of etcd", "etcd");
   if (findProgram(source) === undefined)
     throw refusal(existsSync(source) ? "is not an executable file" : "does not exist");

@@ -8,10 +8,11 @@ import type { Plan, PlannedBuild, PlannedMember } from "../../../../scenarios/pl
 import type { WorldProfile } from "../../../../scenarios/plan/profile.ts";
 import type { Scenario } from "../../../../scenarios/plan/scenario.ts";
 import { SimRandom } from "../../../random.ts";
+import { findProgram } from "../../native/search-path.ts";
 import { etcdProfile, ownMemberProfile } from "../../world/profile.ts";
 import type { Build } from "../../world/target.ts";
 import { nativeHashOf } from "../store/native-programs.ts";
-import { isOwnBuild, ownCommand, programOf, usualBinary } from "./etcd-program.ts";
+import { isOwnBuild, ownCommand, programOf } from "./etcd-program.ts";
 
 /** Whether the members are Faultline's. */
 export const areOwn = (builds: readonly Build[] = []): boolean => builds.some(isOwnBuild);
@@ -61,7 +62,7 @@ export function targetNameOf({ builds = [] }: { readonly builds?: readonly Build
 
 /** The variables with which that target selects these builds. Undefined: it needs none. */
 export function selectionOf([build]: readonly Build[]): Variables | undefined {
-  if (build?.native === undefined || [ownCommand, usualBinary].includes(build.source)) return undefined;
+  if (build?.native === undefined || [ownCommand, findProgram("etcd")].includes(build.source)) return undefined;
   return { [isOwnBuild(build) ? "FAULTLINE_MEMBER" : "FAULTLINE_ETCD"]: build.source };
 }
 

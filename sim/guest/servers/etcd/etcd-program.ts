@@ -16,8 +16,6 @@ import { wasmLauncher } from "./launch/wasm.ts";
 
 /** The `command` of a build of Faultline's member. It is also the `source` of the member in this package. */
 export const ownCommand = "faultline";
-/** The binary of `--target etcd` that needs no variable. */
-export const usualBinary = "/usr/bin/etcd";
 
 /** Whether the build is Faultline's member, which promises more than etcd. */
 export const isOwnBuild = ({ command }: Build): boolean => command === ownCommand;
