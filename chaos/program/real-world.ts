@@ -8,9 +8,13 @@ import { join } from "node:path";
 import { faultsCheck } from "../../scenarios/findings/run-verdict.ts";
 import type { Fault } from "../../scenarios/plan/faults.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
+import { MisuseError } from "../../scenarios/program/misuse.ts";
 import { type ProgramCluster, progressClient } from "../../scenarios/program/program-cluster.ts";
+import { whyFaultsAreRefused } from "../../scenarios/program/seeds/named-faults.ts";
+import type { PlanSettings } from "../../scenarios/program/seeds/seed-plans.ts";
 import type { RunResult } from "../../scenarios/run.ts";
 import { ClusterError } from "../cluster/cluster-error.ts";
+import { whyNotPossible } from "../drill/machine/abilities.ts";
 import { parseTarget } from "../drill/targets/parse-target.ts";
 import { probeMachine } from "../drill/targets/target.ts";
 import { type DrillStage, runDrill } from "../drill/world/world.ts";
@@ -35,7 +39,7 @@ export function discardLogs({ memberLogs }: RunResult): void {
 
 const listTimeoutMs = 30_000;
 
-interface RealOptions {
+interface RealOptions extends PlanSettings {
   readonly target: string;
   /** Of the target "etcd". Default: the installed one. */
   readonly binary?: string | undefined;
@@ -46,12 +50,14 @@ interface RealOptions {
 /**
  * Returns a function that runs one seed. The logs of the members stay below `out` unless the run holds.
  *
- * @throws Error when the binary of the target is missing
+ * @throws Error when the binary of the target is missing, or its members cannot have a fault that the user has named
  */
 export async function realWorld(options: RealOptions): Promise<RealWorld> {
   const target = parseTarget(options.target, { optionName: "options.target", binary: options.binary });
   if ("problem" in target) throw new Error(target.problem);
   const machine = await probeMachine(target, "proxy");
+  const refusal = whyFaultsAreRefused(options, (fault) => whyNotPossible(fault, machine.capabilities));
+  if (refusal !== undefined) throw new MisuseError(refusal);
   mkdirSync(options.out, { recursive: true });
   return async (plan, prologueFaults, body) => {
     const logs = mkdtempSync(join(options.out, "members-"));

@@ -44,7 +44,7 @@ import { defaultJobs } from "../../sim/campaign/default-jobs.ts";
 import { sortTestArguments } from "../../sim/guest/compile/go/test-flags.ts";
 import { type GoPackage, goPackageOf, patternsIn, whyNoGoCommand } from "../../sim/guest/compile/sources/go-package.ts";
 import type { Build } from "../../sim/guest/world/target.ts";
-import { onBuilds, type Settings, settingsOf } from "../../sim/program/options.ts";
+import { onBuilds, requireSimulatedFaults, type Settings, settingsOf } from "../../sim/program/options.ts";
 import { seedsMax } from "../../sim/program/seeds.ts";
 import type { Packages } from "./run-go.ts";
 import type { Ended } from "./run-packages.ts";
@@ -147,6 +147,7 @@ async function runJob(written: readonly string[], line: CommandLine): Promise<En
       );
     const { prepareGo } = await import("./run-go.ts");
     const { packages, builds } = await prepareGo({ main, job, flags, before, signal });
+    requireSimulatedFaults(onBuilds(settings, builds));
     const cores = flags.jobs ?? defaultJobs();
     threads = new TrialThreads(packages, cores);
     // Results come in order, so each thread has a second run to go on with.

@@ -32,12 +32,17 @@ export function runPlanCommand(
 ): Promise<KeptRun> {
   return withTemporaryFile("plan.json", async (file) => {
     writeFileSync(file, serialisePlan(plan));
-    const [output, printed] = await outputsOf([...words, file, "--json"], signal);
-    const result: unknown = JSON.parse(output.split("\n").find((line) => line.startsWith("{")) ?? "{}");
-    const directory = isRecord(result) ? result["run"] : undefined;
-    if (typeof directory !== "string") throw new Error(`faultline ${words[0]} gave no result:\n${printed}`);
-    return { directory, printed };
+    return runKeepingCommand([...words, file], signal);
   });
+}
+
+/** @param words the command and its arguments @throws Error with the command's message if it keeps no run */
+export async function runKeepingCommand(words: readonly string[], signal: AbortSignal | undefined): Promise<KeptRun> {
+  const [output, printed] = await outputsOf([...words, "--json"], signal);
+  const result: unknown = JSON.parse(output.split("\n").find((line) => line.startsWith("{")) ?? "{}");
+  const directory = isRecord(result) ? result["run"] : undefined;
+  if (typeof directory !== "string") throw new Error(`faultline ${words[0]} gave no result:\n${printed}`);
+  return { directory, printed };
 }
 
 /** @param words the arguments of `faultline replay` @throws Error with the command's message if it has no verdict */

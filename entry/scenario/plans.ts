@@ -6,11 +6,14 @@ import { seededRandom } from "../../chaos/member/random.ts";
 import { scenarioOfValue } from "../../scenarios/authoring/define-scenario.ts";
 import { type Generate, writtenPlanOf } from "../../scenarios/authoring/written-plan.ts";
 import { scenarios } from "../../scenarios/catalog/index.ts";
+import { namedFaultsOf } from "../../scenarios/catalog/named-faults.ts";
 import { generatePlan } from "../../scenarios/generate/generate-plan.ts";
 import type { Fault, PlannedFault } from "../../scenarios/plan/faults.ts";
+import { needsSimulator } from "../../scenarios/plan/interrupt-faults.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
 import type { GenerationContext, Scenario } from "../../scenarios/plan/scenario.ts";
 import { isMemberFault, memberRepairOf, type ProgramFault } from "../../scenarios/program/faults.ts";
+import type { NamedFaults } from "../../scenarios/server/fit-plan.ts";
 import {
   either,
   listOf,
@@ -23,10 +26,11 @@ import {
 } from "../../scenarios/shape.ts";
 import { didYouMean } from "../../scenarios/similar-names.ts";
 import { namesStore } from "../../scenarios/store/store-name.ts";
+import { whyNotOnCore } from "../../sim/cluster/faults.ts";
 import { planOf } from "../../sim/cluster/runner.ts";
 import { whyNotOnGuests } from "../../sim/guest/world/profile.ts";
 import { plannedFaultShape } from "../../sim/program/fault-shapes.ts";
-import { isGenerated, membersOfGenerated } from "../../sim/program/properties/generated.ts";
+import { hasNamedKinds, isGenerated, membersOfGenerated } from "../../sim/program/properties/generated.ts";
 import type { ReplayOptions, RunScenarioOptions } from "./types.ts";
 
 const signal: Shape = (value, place) =>
@@ -66,11 +70,13 @@ const generateDrill: Generate = (scenario, seed) =>
 /** How a simulated store file gets its plans. */
 export interface PlanSource {
   readonly nodes: number;
-  readonly planOf: Generate;
+  planOf(scenario: Scenario, seed: number, named?: NamedFaults): Plan;
   /** The scenario of its search. */
   readonly searched: Scenario;
-  /** Whether the file allows that fault. */
-  admits(fault: Fault): boolean;
+  /** Returns the fault, a kill for a power loss that the file excludes, or undefined if the store cannot have it. */
+  allowed(fault: Fault): Fault | undefined;
+  /** Whether the file would allow that fault if it had `isLeader`. */
+  admitsWithLeader(fault: Fault): boolean;
 }
 
 /** @throws TypeError that names the wrong option */
@@ -98,11 +104,24 @@ export function* plansOf(given: Scenario | string, options: RunScenarioOptions, 
     throw new TypeError(
       `options.faults: they are for ${members} nodes, but the store file has ${store.nodes}; give faultPlan members: ${store.nodes}`,
     );
-  const scenario = faults === undefined ? chosen : withFaults(chosen, faults, store);
+  const scenario =
+    faults === undefined ? chosen : withFaults(chosen, faults, (fault) => possibleFaultOf(fault, options, store));
   const generate = store?.planOf ?? (world === "sim" ? planOf : generateDrill);
   const isWritten = typeof given !== "string" || faults !== undefined;
   for (const seed of typeof seeds === "number" ? Array.from({ length: seeds }, (_, at) => at + 1) : seeds)
-    yield isWritten ? writtenPlanOf(scenario, seed, generate) : generate(scenario, seed);
+    yield isWritten
+      ? writtenPlanOf(scenario, seed, generate)
+      : (store?.planOf(scenario, seed, namedFaultsOf(scenario)) ?? generate(scenario, seed));
+}
+
+/**
+ * Adapts a fault of `faultPlan`, which cannot know the target. A kind that its user has named stays as it is, so a store
+ * that excludes it refuses the plan.
+ */
+function possibleFaultOf(fault: Fault, { world, faults }: RunScenarioOptions, store: PlanSource | undefined) {
+  if (store === undefined) return (world === "real" ? needsSimulator(fault) : whyNotOnCore(fault)) ? undefined : fault;
+  const allowed = store.allowed(fault);
+  return hasNamedKinds(faults) && (allowed !== undefined || !store.admitsWithLeader(fault)) ? fault : allowed;
 }
 
 function builtIn(wanted: string, store: PlanSource | undefined): Scenario {
@@ -118,19 +137,19 @@ function builtIn(wanted: string, store: PlanSource | undefined): Scenario {
 function withFaults(
   { shortRun: _, ...scenario }: Scenario,
   further: readonly ProgramFault[],
-  store: PlanSource | undefined,
+  possible: (generated: Fault) => Fault | undefined,
 ): Scenario {
   if (scenario.variant !== undefined)
     throw new TypeError(
       `options.faults: ${scenario.name} chooses all its faults by the seed; use another scenario, such as steady`,
     );
-  // A generator cannot know what a store file excludes, and such a fault is no counterexample.
-  const isKept = ([first]: PlannedFault[]) => !store || !isGenerated(further) || (first && store.admits(first.fault));
-  const added = further
-    .map(withRepair)
-    .filter(isKept)
-    .flat()
-    .map((planned) => (isGenerated(further) ? { ...planned, isRandom: true } : planned));
+  const adapted = ([first, ...repairs]: PlannedFault[]): PlannedFault[] => {
+    const fault = first && possible(first.fault);
+    return first === undefined || fault === undefined
+      ? []
+      : [{ ...first, fault }, ...repairs].map((it) => ({ ...it, isRandom: true }));
+  };
+  const added = further.map(withRepair).flatMap((pair) => (isGenerated(further) ? adapted(pair) : pair));
   const faults = (context: GenerationContext): PlannedFault[] => {
     const late = further.find(({ atMs }) => atMs >= context.safetyMs);
     if (late !== undefined)

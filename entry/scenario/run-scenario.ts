@@ -20,7 +20,7 @@ import { isMemberFault } from "../../scenarios/program/faults.ts";
 import type { RunResult } from "../../scenarios/run.ts";
 import { runPlan } from "../../sim/cluster/runner.ts";
 import { isGenerated } from "../../sim/program/properties/generated.ts";
-import { runPlanCommand } from "./plan-command.ts";
+import { runKeepingCommand, runPlanCommand } from "./plan-command.ts";
 import { plansOf, requireOptions } from "./plans.ts";
 import type { SimulatedStore } from "./simulated-store.ts";
 import type { RunScenarioOptions, ScenarioRun } from "./types.ts";
@@ -103,7 +103,11 @@ async function drilled(
   plan: Plan,
   { target = "faultline", out = defaultOut, signal }: RunScenarioOptions,
 ): Promise<ScenarioRun> {
-  const kept = await runPlanCommand(["drill", "--target", target, "--out", out, "--plan"], plan, signal);
+  const words = ["drill", "--target", target, "--out", out];
+  // A plan file must have all its faults, whereas a built-in scenario may adapt to the machine.
+  const kept = await (plan.isWritten
+    ? runPlanCommand([...words, "--plan"], plan, signal)
+    : runKeepingCommand([...words, plan.scenario, "--seed", `${plan.seed}`], signal));
   return resultOf(readRun(kept.directory).run, kept);
 }
 
@@ -152,7 +156,7 @@ function withoutNeedOfEvidence(run: ScenarioRun): ScenarioRun {
 function withOmitted(run: ScenarioRun, { faults = [] }: RunScenarioOptions, store: SimulatedStore): ScenarioRun {
   const reasons = new Map<string, string>();
   for (const { fault } of faults) {
-    if (!isMemberFault(fault) || isRepair(fault) || store.admits(fault)) continue;
+    if (!isMemberFault(fault) || isRepair(fault) || store.allowed(fault) !== undefined) continue;
     const reason = store.admitsWithLeader(fault)
       ? "it waits for the election of a leader; add isLeader to the store file"
       : "it needs etcd or several nodes, or the store file excludes it; leave it out of the kinds of faultPlan";

@@ -6,17 +6,18 @@
 import { existsSync } from "node:fs";
 import { UsageError } from "../../reports/exit-code.ts";
 import { plannedTargetOf } from "../../reports/files/scenario-file/compile-store.ts";
-import type { Fault } from "../../scenarios/plan/faults.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
 import type { RunResult } from "../../scenarios/run.ts";
 import { isPromised } from "../../scenarios/store/search/repertoire.ts";
 import { readStoreName } from "../../scenarios/store/store-name.ts";
+import { allowedFaultOf } from "../../scenarios/store/store-plan.ts";
 import { Pool } from "../../sim/campaign/pool.ts";
 import type { GuestKind } from "../../sim/campaign/store-guests.ts";
 import { tryTarget } from "../../sim/commands/simulated-trial.ts";
 import { SimulatedWorld } from "../../sim/commands/simulated-world.ts";
 import { keptScript } from "../../sim/guest/servers/store/store-script.ts";
 import { subjectOf } from "../../sim/guest/subject-of.ts";
+import { whyNotInProfile } from "../../sim/guest/world/profile.ts";
 import { defaultMode } from "../../sim/scope.ts";
 import type { PlanSource } from "./plans.ts";
 
@@ -24,8 +25,6 @@ import type { PlanSource } from "./plans.ts";
 export interface SimulatedStore extends PlanSource {
   /** The plan of that run, if the nodes have violated a promise in it. */
   readonly failedBaseline: Plan | undefined;
-  /** Whether the file would allow that fault if it had `isLeader`. */
-  admitsWithLeader(fault: Fault): boolean;
   run(plan: Plan): Promise<Omit<RunResult, "plan">>;
 }
 
@@ -55,13 +54,13 @@ async function load(target: string, kind: GuestKind | undefined, out: string): P
     fallBack: kind === undefined ? (_, need) => pool.loadStore(text, { need }) : undefined,
   });
   if (warned !== undefined) process.stderr.write(`faultline: ${warned.warning}\n`);
-  const { planOf, searched } = subjectOf(guest);
+  const { planOf, searched, profile } = subjectOf(guest);
   const { facts } = keptScript(given.store).stored;
   return {
     nodes: facts.nodes,
     planOf,
     searched,
-    admits: (fault) => isPromised(fault, facts),
+    allowed: (fault) => (whyNotInProfile(fault, profile) === undefined ? allowedFaultOf(fault, facts) : undefined),
     admitsWithLeader: (fault) => isPromised(fault, { ...facts, has: [...facts.has, "isLeader"] }),
     failedBaseline: warned?.run.verdict === "violated" ? warned.run.plan : undefined,
     async run(plan) {

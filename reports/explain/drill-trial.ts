@@ -15,11 +15,6 @@ export type DrillTrial =
     }
   | { readonly problem: string };
 
-/** The JSON line that `drill --needs-fault` prints before its run, for each kind of fault that it cannot make. */
-export interface SkipNotice {
-  readonly skipNotice: string;
-}
-
 export function drillTrialText(trial: DrillTrial): string {
   if ("problem" in trial) return `no drill ran: ${trial.problem}`;
   const { attempts, isShown, skipped } = trial;

@@ -11,7 +11,6 @@ import type { GenerationContext, Scenario } from "../plan/scenario.ts";
 export type Generate = (scenario: Scenario, seed: number) => Plan;
 
 const settingFields = ["config", "memberConfig", "clockOffsetMsMax"] as const;
-const afterTheEnd = "it is planned after the end of the fault phase; move it, or raise durationMs";
 
 /** @throws Error that names the wrong field of the plan */
 export function writtenPlanOf(scenario: Scenario, seed: number, generate: Generate): Plan {
@@ -24,15 +23,15 @@ export function writtenPlanOf(scenario: Scenario, seed: number, generate: Genera
     ...(requires.length > 0 && { requires }),
     ...(ownSettings.length > 0 && { ownSettings }),
   };
-  const late = new Set<string>();
   const faults = (context: GenerationContext) => {
     const all = typeof scenario.faults === "function" ? scenario.faults(context) : scenario.faults;
-    for (const { atMs, fault } of all) if (atMs >= context.safetyMs && !isRepair(fault)) late.add(fault.fault);
-    return all;
+    const late = all.find(({ atMs, fault, isRandom }) => atMs >= context.safetyMs && !isRepair(fault) && !isRandom);
+    if (late === undefined) return all;
+    throw new Error(
+      `the fault ${late.fault.fault} at ${late.atMs} ms is not before the end of the fault phase at ${context.safetyMs} ms; move it, or raise durationMs`,
+    );
   };
-  const plan = generate({ ...scenario, asked, faults }, seed);
-  const leftOut = [...(plan.leftOut ?? []), ...[...late].map((name) => ({ kind: "fault", name, reason: afterTheEnd }))];
-  const reading = checkPlan({ ...plan, ...(leftOut.length > 0 && { leftOut }) });
+  const reading = checkPlan(generate({ ...scenario, asked, faults }, seed));
   if (!reading.ok) throw new Error(reading.error);
   return reading.plan;
 }

@@ -82,6 +82,12 @@ export class FaultLog {
     return faults && whyNoRepair(fault, { faults, plannedOf: this.#plannedOf, earlier: this.sources });
   }
 
+  /** Whether the user has planned exactly this fault, so that no other one may take its place. */
+  isWritten(fault: Fault): boolean {
+    const planned = this.#plannedOf(fault);
+    return planned !== undefined && !planned.isRandom;
+  }
+
   readonly #plannedOf = (fault: Fault): PlannedFault | undefined => this.#written?.[this.#positions.get(fault) ?? -1];
 
   /** Returns `weaker`, whose result then counts as that of `planned`. */

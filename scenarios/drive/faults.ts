@@ -152,13 +152,13 @@ type Row<Of> = (fault: Of, run: Run) => Work<FaultResult | undefined>;
 
 const makeRow = <Name extends FaultName>(name: Name, fault: FaultOf<Name>, run: Run) => rows[name](fault, run);
 
-/** A store without etcd's API may need seconds for an election. Meanwhile, a fault of its leader hits a follower. */
+/** A store without etcd's API may need seconds for an election. Meanwhile, a random fault of its leader hits a follower. */
 function* makeAtAnyRole(fault: Fault, run: Run): Work<FaultResult | undefined> {
   const result = yield* makeRow(fault.fault, fault, run);
   const { cycle } = run.machines;
   if (cycle !== undefined) return result && (yield* cycle.carryOut(fault, result));
   const hitsFollower = result === withoutLeader && run.machines.operator === undefined && "target" in fault;
-  if (!hitsFollower) return result;
+  if (!hitsFollower || run.log.isWritten(fault)) return result;
   // The result of a stall comes later, and must count for the planned one.
   return yield* makeRow(fault.fault, run.log.inPlaceOf(fault, { ...fault, target: "follower" }), run);
 }

@@ -69,7 +69,7 @@ type Excuse =
   | "supervised"
   | "disk"
   | "damage"
-  /** On an operator's node, etcd has panicked because its leader remembers the log from before a restore. */
+  /** etcd has panicked because its leader remembers the log from before a restore. */
   | "staleSnapshot"
   /** Its watchdog takes the skipped time for a stall. */
   | "skippedTime"

@@ -30,7 +30,7 @@ import { nodeChecksOf } from "./checks/table.ts";
 import type { NodeEvent } from "./events.ts";
 import { sumExcused } from "./excuses/ledger.ts";
 import { statusText } from "./exit.ts";
-import { faultEventOf, skipped } from "./fault-effect.ts";
+import { faultEventOf } from "./fault-effect.ts";
 import { FaultLog, type LogWorld } from "./fault-log.ts";
 import { Faults, type TableWorld } from "./faults.ts";
 import { News, waitsForNews } from "./logs/news.ts";
@@ -53,8 +53,6 @@ export interface RunWorld
   /** Receives each event of the history before the next one happens. */
   readonly sink?: (event: HistoryEvent) => void;
   machinesOf(run: Run): Machines;
-  /** Why a power loss is only a kill in this world. */
-  readonly whyNoPowerLoss?: string | undefined;
   /** Lets the world act before and after each fault. */
   aroundFault?(fault: Fault, making: Work): Work;
   /** Runs a fault that begins beside those of the plan, in a world whose healing must wait for it. */
@@ -194,7 +192,7 @@ export class Run {
   }
 
   readonly makeFault: MakeFault = (fault) => {
-    const making = this.#checks.aroundFault(this.#makeAsAble(fault));
+    const making = this.#checks.aroundFault(this.#make(fault));
     return this.#world.aroundFault?.(fault, making) ?? making;
   };
 
@@ -449,15 +447,8 @@ export class Run {
     else this.log.skip(fault, "the cluster had stopped taking writes before its turn");
   }
 
-  *#makeAsAble(planned: Fault): Work {
-    const { whyNoPowerLoss, nowMs } = this.#world;
-    if (whyNoPowerLoss === undefined || !("powerLoss" in planned && planned.powerLoss)) {
-      yield* this.table.make(planned);
-      return;
-    }
-    const result = yield* this.table.make(this.log.inPlaceOf(planned, { ...planned, powerLoss: false }));
-    if (result !== undefined && result.skipped !== true)
-      this.record(faultEventOf("powerLoss", skipped(whyNoPowerLoss, result.members), nowMs()));
+  *#make(fault: Fault): Work {
+    yield* this.table.make(fault);
   }
 
   /** The calls of a node that does not serve pile up, which is no leak. A failed exercise may leave it in any state. */

@@ -3,8 +3,9 @@
  * expects each written fault to take effect, and a run without it tests something else.
  */
 
+import { groupMap } from "../grouping.ts";
 import type { FaultEvent, HistoryEvent } from "../history/history.ts";
-import { breaksNothing, separatesNone } from "../plan/counted-faults.ts";
+import { breaksNothing, countedKindOf, separatesNone } from "../plan/counted-faults.ts";
 import { type Fault, faultTable, isRepair, type PlannedFault } from "../plan/faults.ts";
 import { ActiveFaults } from "./fault-periods.ts";
 import type { Untested } from "./untested.ts";
@@ -34,6 +35,26 @@ export function idleWrittenFaults(
       return [[own.planned, { kind: "fault", name, reason, isLasting: true, isWarning: true }]];
     }),
   );
+}
+
+/**
+ * Returns the first written fault that did nothing, or a kind of random faults of which none did anything. An idle repair
+ * takes nothing from the run.
+ */
+export function whyNamedFaultIsMissing(
+  planned: readonly PlannedFault[],
+  history: readonly HistoryEvent[],
+): string | undefined {
+  const [, idle] = [...idleWrittenFaults(planned, history)].find(([{ fault }]) => !isRepair(fault)) ?? [];
+  if (idle !== undefined) return `the fault ${idle.name} is missing, because ${idle.reason}`;
+  const events = history.filter((event) => event.type === "fault");
+  const reasons = reasonsOf(events);
+  const random = withEvents(planned, events).filter((it) => it.planned.isRandom);
+  for (const [kind, all] of groupMap(random, (it) => countedKindOf(it.planned.fault))) {
+    if (kind === undefined || !all.every(({ event }) => reasons.has(event))) continue;
+    return `no fault of the kind ${kind} took effect: ${reasons.get(all[0].event)}; raise durationMs, or remove the kind`;
+  }
+  return undefined;
 }
 
 interface Reached {

@@ -1,6 +1,6 @@
 /*
  * The verdict of one run, in every world. A run holds only with evidence: a check has judged something, each required
- * check could have failed, and one of its faults was made.
+ * check could have failed, one of its faults was made, and so was each fault that its user has named.
  *
  * What Faultline has observed and cannot explain never holds. With proof it is a violation, and otherwise a doubt, which
  * makes the verdict unknown. No setting turns that off: only a declaration of the user explains an observation.
@@ -19,7 +19,7 @@ import type { HistoryEvent } from "../history/history.ts";
 import { isRepair } from "../plan/faults.ts";
 import type { Plan } from "../plan/plan.ts";
 import { allSkippedText, faultTallyOf } from "./fault-tally.ts";
-import { idleWrittenFaults } from "./idle-written-faults.ts";
+import { idleWrittenFaults, whyNamedFaultIsMissing } from "./idle-written-faults.ts";
 import { doubtsIn, doubtText, keyOfUntested, type Untested, untestedChecks, untestedIn } from "./untested.ts";
 
 export interface CheckedRun {
@@ -110,19 +110,21 @@ function gapsOf({ checks, history, plan, untested = [] }: CheckedRun): CheckResu
     gaps.push(lackingResult(evidenceCheck, checks[0]?.detail ?? "the plan names no check"));
   }
   const lack = checks.every(({ verdict }) => verdict === "holds") && lackOfFaults({ checks, history, plan, untested });
-  return lack ? [...gaps, lackingResult(faultsCheck, lack)] : gaps;
+  return lack ? [...gaps, { ...lackingResult(faultsCheck, lack), ...(plan?.isWritten && { isRequired: true }) }] : gaps;
 }
 
 function lackOfFaults({ history, plan, untested = [] }: CheckedRun): string | undefined {
   const faults = plan?.faults.map(({ fault }) => fault) ?? [];
-  // A plan without faults may still end with the healing.
-  if (faults.every(({ fault }) => fault === "healAll" || fault === "healCore")) return undefined;
-  if (faults.every(isRepair)) return "the plan has only repairs; add the faults that they repair";
   const skipped = untested.find(({ kind }) => kind === "fault");
+  if (faults.every(isRepair)) {
+    const lost = plan?.leftOut?.find(({ kind }) => kind === "fault");
+    if (lost !== undefined) return `the target can have no fault of the plan, such as ${lost.name}: ${lost.reason}`;
+    // A plan without faults may still end with the healing.
+    const isCalm = faults.every(({ fault }) => fault === "healAll" || fault === "healCore");
+    return isCalm ? undefined : "the plan has only repairs; add the faults that they repair";
+  }
   if (skipped === undefined) return undefined;
   const tally = faultTallyOf(history);
   if (tally.made === 0 && tally.skipped > 0) return allSkippedText(tally.skipped, skipped.reason);
-  if (!plan?.isWritten) return undefined;
-  const idle = idleWrittenFaults(plan.faults, history);
-  return plan.faults.every((it) => isRepair(it.fault) || idle.has(it)) ? "no fault of the plan took effect" : undefined;
+  return plan?.isWritten ? whyNamedFaultIsMissing(plan.faults, history) : undefined;
 }

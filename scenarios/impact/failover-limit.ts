@@ -1,5 +1,6 @@
 /*
- * The check `failover-limit`: at no time of a run may the writes stop for longer than the operator allows.
+ * The check `failover-limit`: at no time of a run may the writes stop for longer than the operator allows. Without a limit
+ * of the operator, they may stop for as long as any election takes, and while the cluster is meant to have no quorum.
  */
 
 import { type CheckResult, resultOf, unknownResult, untestedResult, type Violation } from "../check/verdict.ts";
@@ -11,8 +12,20 @@ import type { MeasuredFault, Measurement } from "./impacts.ts";
 
 const name = "failover-limit";
 
-interface LimitedRun {
+export interface FailoverLimit {
   readonly limitMs: number;
+  /** Only for a default limit: how the operator sets another one. */
+  readonly remedy?: string;
+}
+
+export interface Period {
+  readonly fromMs: number;
+  readonly toMs: number;
+}
+
+interface LimitedRun extends FailoverLimit {
+  /** When the faults or the command left the cluster unable to take writes. A default limit does not count these times. */
+  readonly excused?: readonly Period[];
   /** False: an interruption may be the reason why a gap has no end. */
   readonly isComplete: boolean;
   /** A violation names its acknowledged writes on both sides of the gap. */
@@ -22,28 +35,51 @@ interface LimitedRun {
 }
 
 export function checkFailoverLimit(
-  { faults, gaps }: Measurement,
-  { limitMs, isComplete, history = [], hitMs = Infinity }: LimitedRun,
+  { faults, gaps: all }: Measurement,
+  { limitMs, remedy, excused = [], isComplete, history = [], hitMs = Infinity }: LimitedRun,
 ): CheckResult {
-  if (faults.length + gaps.length === 0) return untestedResult(name, "the run made no fault, and tried no write");
+  if (faults.length + all.length === 0) return untestedResult(name, "the run made no fault, and tried no write");
   const judged = Math.max(1, faults.length);
   // Of several faults that share a gap, the last one counts.
-  const blamed = new Map(faults.flatMap((fault) => fault.gaps.map((gap) => [gap, fault.impact] as const)));
-  const tooLong = gaps.filter((gap) => gap.provenMs > limitMs || (gap.end === "never" && isComplete));
+  const blamed = new Map(faults.flatMap((fault) => fault.gaps.map((gap) => [gap.firstTryMs, fault.impact] as const)));
+  const isDefault = remedy !== undefined;
+  const gaps = isDefault
+    ? excused.reduce((left, period) => left.flatMap((gap) => partsOutside(gap, period)), all)
+    : all;
+  const tooLong = gaps.filter((gap) => gap.provenMs > limitMs || (gap.end === "never" && isComplete && !isDefault));
+  const limit = isDefault ? `${limitMs} ms, which no election needs; ${remedy}` : `${limitMs} ms`;
   const violations = tooLong
     .filter(({ fromMs }) => fromMs + limitMs < hitMs)
     .sort((a, b) => lengthMsOf(b) - lengthMsOf(a))
-    .map((gap) => ({ ...violationOf(gap, blamed.get(gap), limitMs), calls: writesAround(gap, history) }));
+    .map((gap) => ({ ...violationOf(gap, blamed.get(gap.firstTryMs), limit), calls: writesAround(gap, history) }));
   if (violations.length > 0) return resultOf(name, violations, judged, "");
   const longestMs = Math.round(gaps.reduce((ms, gap) => Math.max(ms, lengthMsOf(gap)), 0));
   if (tooLong.length > 0)
     return unknownResult(name, judged, `the writes stopped for ${longestMs} ms, but a node was away against the plan`);
   const isOpen = ({ impact: { writeGap } }: MeasuredFault): boolean =>
     typeof writeGap === "string" || writeGap.bound === "atLeast" || writeGap.ms > limitMs;
-  const open = faults.find(isOpen);
+  const open = isDefault ? undefined : faults.find(isOpen);
   if (open !== undefined || longestMs > limitMs)
     return unknownResult(name, judged, `too few writes were tried ${momentText(open?.impact)}`);
-  return resultOf(name, [], judged, `the writes stopped for at most ${longestMs} ms; the limit is ${limitMs} ms`);
+  const when = isDefault && excused.length > 0 ? " with a quorum" : "";
+  return resultOf(
+    name,
+    [],
+    judged,
+    `the writes stopped for at most ${longestMs} ms${when}; the limit is ${limitMs} ms`,
+  );
+}
+
+/** The proven series of the gap may lie anywhere in it, so a part keeps only the length that it has for certain. */
+function partsOutside(gap: WriteGap, { fromMs, toMs }: Period): WriteGap[] {
+  if (toMs <= gap.fromMs || gap.toMs <= fromMs) return [gap];
+  const parts: WriteGap[] = [
+    { ...gap, toMs: fromMs, end: "pause" },
+    { ...gap, fromMs: toMs },
+  ];
+  return parts
+    .filter((part) => lengthMsOf(part) > 0)
+    .map((part) => ({ ...part, provenMs: gap.provenMs - lengthMsOf(gap) + lengthMsOf(part) }));
 }
 
 const momentText = (impact: FaultImpact | undefined): string =>
@@ -61,8 +97,8 @@ function writesAround({ fromMs, toMs }: WriteGap, history: readonly HistoryEvent
   return after === undefined ? [] : [before?.id ?? [], after.id].flat();
 }
 
-function violationOf(gap: WriteGap, impact: FaultImpact | undefined, limitMs: number): Violation {
+function violationOf(gap: WriteGap, impact: FaultImpact | undefined, limit: string): Violation {
   const length = `${gap.end === "never" ? "the last " : ""}${Math.round(lengthMsOf(gap))} ms`;
-  const text = `${momentText(impact)}, no write was acknowledged for ${length}; the limit is ${limitMs} ms`;
+  const text = `${momentText(impact)}, no write was acknowledged for ${length}; the limit is ${limit}`;
   return { rule: name, text, calls: [], watches: [], atMs: Math.max(gap.toMs, impact?.atMs ?? 0) };
 }

@@ -2,7 +2,7 @@
  * The fault that an `interrupt` makes at its moment, and the repair after it. Both worlds use the same ones.
  */
 import { unreachable } from "../../core/index.ts";
-import type { Ability } from "./abilities.ts";
+import { type Ability, abilities } from "./abilities.ts";
 import { abilitiesOf, type Fault, type Interrupt } from "./faults.ts";
 
 /** Healing does not shorten a simulated sync that has begun, so a longer one would use up the time for catching up. */
@@ -52,5 +52,15 @@ export function faultsOfInterrupt(
 export const withMadeFault = (fault: Fault): readonly Fault[] =>
   fault.fault === "interrupt" ? [fault, faultsOfInterrupt(fault, fault.target).fault] : [fault];
 
+/** Returns a plain kill for a power loss, also in an interrupt, and any other fault as it is. */
+export function withoutPowerLoss(fault: Fault): Fault {
+  if (fault.fault === "interrupt") return fault.by.startsWith("powerLoss") ? { ...fault, by: "kill" } : fault;
+  return "powerLoss" in fault && fault.powerLoss ? { ...fault, powerLoss: false } : fault;
+}
+
 /** Everything that a drill must be able to do in order to make the fault, or the fault that an interrupt makes. */
 export const allAbilitiesOf = (fault: Fault): readonly Ability[] => withMadeFault(fault).flatMap(abilitiesOf);
+
+/** Whether no drill can make the fault. */
+export const needsSimulator = (fault: Fault): boolean =>
+  allAbilitiesOf(fault).some((ability) => abilities[ability].on === "none");

@@ -1,11 +1,13 @@
 /*
  * Fits a plan to a server, in every world, and notes in the plan what it has lost. The run lists that as not tested. The
- * losses come from a comparison of both plans, so no server can drop a part in silence.
+ * losses come from a comparison of both plans, so no server can drop a part in silence. A plan that would lose a fault
+ * which its user has named is refused.
  */
 
 import { firstDifference } from "../model/first-difference.ts";
 import { askedChecksOf } from "../plan/checks.ts";
 import { type Fault, isRepair, type PlannedFault } from "../plan/faults.ts";
+import { withoutPowerLoss } from "../plan/interrupt-faults.ts";
 import { type LeftOut, missingWorkloadOf, type Plan } from "../plan/plan.ts";
 
 /** The text names the error and the remedy. */
@@ -20,55 +22,108 @@ export interface Fitting {
   readonly functions?: readonly string[];
   /** Returns the plan without what the server cannot or must not do. Call `fitPlan` instead. */
   fit(plan: Plan): Plan | Problem;
+  /** Returns why its world cannot make the fault, with the remedy. Absent: it can make all that `fit` leaves. */
+  whyNot?(fault: Fault): string | undefined;
   /** Returns what would let it have the fault as planned. `made`: the weaker fault that it gets. */
   remedyFor?(fault: Fault, made: Fault | undefined): string | undefined;
 }
 
-export function fitPlan(plan: Plan, server: Fitting): Plan | Problem {
+/** The faults of a plan that its user has asked for. With "allButPowerLosses", a kill may replace a power loss. */
+export type NamedFaults = "all" | "allButPowerLosses" | "none";
+
+export function fitPlan(
+  plan: Plan,
+  server: Fitting,
+  named: NamedFaults = plan.isWritten ? "all" : "none",
+): Plan | Problem {
   const problem = missingWorkloadOf(plan, server.functions);
   if (problem !== undefined) return { problem };
-  const fitted = server.fit(plan);
-  if ("problem" in fitted || fitted === plan) return fitted;
-  const all = [...(plan.leftOut ?? []), ...lostFaults(plan, fitted, server), ...lostParts(plan, fitted, server)];
+  const possible = withPossibleFaults(plan, server);
+  const fitted = server.fit(possible);
+  if (fitted === plan) return plan;
+  // A lost fault can be the reason for the server's problem.
+  const losses = lostFaults(plan, "problem" in fitted ? possible : fitted, server);
+  const refusals = losses.flatMap((loss) => (isRefused(loss, plan, named) ? refusalOf(plan, loss.entry) : []));
+  if (refusals.length > 0) return { problem: [...new Set(refusals)].join("\n") };
+  if ("problem" in fitted) return fitted;
+  const told = losses.filter(({ changed }) => changed === undefined || !isGenerated(plan));
+  const all = [...(plan.leftOut ?? []), ...told.map(({ entry }) => entry), ...lostParts(plan, fitted, server)];
   const leftOut = [...new Map(all.map((it) => [JSON.stringify(it), it])).values()];
   const requires = [...new Set([...(plan.requires ?? []), ...(fitted.requires ?? [])])];
   return { ...fitted, ...(requires.length > 0 && { requires }), ...(leftOut.length > 0 && { leftOut }) };
 }
 
+/** For a world that takes a plan as it is, and skips the faults that it lacks. Undefined if the plan can run. */
+export function whyRefused(plan: Plan, whyNot: NonNullable<Fitting["whyNot"]>, named: NamedFaults): string | undefined {
+  if (named === "none") return undefined;
+  const fitted = fitPlan({ ...plan, clients: [] }, { name: "the target", fit: (it) => it, whyNot }, named);
+  return "problem" in fitted ? fitted.problem : undefined;
+}
+
+function withPossibleFaults(plan: Plan, { whyNot }: Fitting): Plan {
+  const isPossible = (fault: Fault): boolean => whyNot?.(fault) === undefined;
+  if (plan.faults.every(({ fault }) => isPossible(fault))) return plan;
+  const faults = plan.faults.flatMap((planned) => {
+    const fault = [planned.fault, withoutPowerLoss(planned.fault)].find(isPossible);
+    return fault === undefined ? [] : { ...planned, fault };
+  });
+  return { ...plan, faults };
+}
+
+/** A fault that the fitted plan lacks, or has in another form. */
+interface Loss {
+  readonly planned: PlannedFault;
+  /** The fields in which it differs. Undefined if it is missing. */
+  readonly changed: readonly string[] | undefined;
+  readonly entry: LeftOut;
+}
+
+/** Other changes leave the fault as it is: they concern its time limit, or widen it to all files. */
+function isRefused({ planned, changed }: Loss, { isWritten }: Plan, named: NamedFaults): boolean {
+  if (named === "none" || changed === undefined) return named !== "none";
+  const ofKind = named === "all" ? ["powerLoss", "by"] : [];
+  const ofNodes = isWritten && !planned.isRandom ? ["target", "from", "to", "groups"] : [];
+  return [...ofKind, ...ofNodes].some((field) => changed.includes(field));
+}
+
+const refusalOf = ({ scenario }: Plan, { name, reason }: LeftOut): string =>
+  `scenario ${scenario} cannot have its fault ${name}: ${reason}`;
+
 /** A search has chosen its parts, so no user misses a detail. */
 const isGenerated = ({ features }: Plan): boolean => features !== undefined;
 
-function lostFaults(plan: Plan, fitted: Plan, server: Fitting): LeftOut[] {
+function lostFaults(plan: Plan, fitted: Plan, server: Fitting): Loss[] {
   const left = [...fitted.faults];
   const take = ({ atMs }: PlannedFault, matches: (fault: Fault) => boolean): Fault | undefined => {
     const position = left.findIndex((it) => it.atMs === atMs && matches(it.fault));
     return position < 0 ? undefined : left.splice(position, 1)[0]?.fault;
   };
   const changed = plan.faults.filter((it) => !take(it, (fault) => firstDifference(fault, it.fault) === undefined));
-  return changed.flatMap((planned): LeftOut[] => {
+  return changed.flatMap((planned): Loss[] => {
     const { fault } = planned;
     const made = take(
       planned,
       (it) => it.fault === fault.fault || (it.fault === "terminate" && fault.fault === "shutDown"),
     );
     const changes = made && changesOf(fault, made, fitted);
-    if (isRepair(fault) || changes?.length === 0 || (made !== undefined && isGenerated(plan))) return [];
+    if (isRepair(fault) || changes?.length === 0) return [];
     const loss = changes
-      ? `${server.name} gets it with ${changes.join(", and ")}`
+      ? `${server.name} gets it with ${changes.map(({ text }) => text).join(", and ")}`
       : `${server.name} cannot have it, or does not promise to survive it`;
     const remedy = server.remedyFor?.(fault, made);
+    const reason = server.whyNot?.(fault) ?? (remedy === undefined ? loss : `${loss}; ${remedy}`);
     const name = "powerLoss" in fault && fault.powerLoss ? "powerLoss" : fault.fault;
-    return [{ kind: "fault", name, reason: remedy === undefined ? loss : `${loss}; ${remedy}` }];
+    return [{ planned, changed: changes?.map(({ field }) => field), entry: { kind: "fault", name, reason } }];
   });
 }
 
 /** A sole node is the leader. */
-function changesOf(planned: Fault, made: Fault, { members }: Plan): string[] {
+function changesOf(planned: Fault, made: Fault, { members }: Plan) {
   const before = new Map(Object.entries(planned));
   return Object.entries(made)
     .map(([field, value]) => ({ field, now: JSON.stringify(value), was: JSON.stringify(before.get(field)) }))
     .filter(({ now, was }) => now !== was && !(was === '"leader"' && members.length === 1))
-    .map(({ field, now, was }) => `the ${field} ${now} in place of ${was}`);
+    .map(({ field, now, was }) => ({ field, text: `the ${field} ${now} in place of ${was}` }));
 }
 
 /** The kinds of the calls that the fitted plan lacks. */

@@ -3,9 +3,11 @@
  */
 import { isRole } from "../plan/fault-fields.ts";
 import type { Fault } from "../plan/faults.ts";
+import { withoutPowerLoss } from "../plan/interrupt-faults.ts";
 import type { Pace } from "../plan/profile.ts";
 import type { Fitting } from "../server/fit-plan.ts";
 import { didYouMean } from "../similar-names.ts";
+import { survives } from "./contract.ts";
 import type { StoreFacts } from "./facts.ts";
 import { planOnStore, type RandomOf } from "./store-plan.ts";
 
@@ -27,12 +29,17 @@ export function storeFitting(name: string, store: StoreFacts, randomOf: RandomOf
   };
 }
 
-function remedyFor(fault: Fault, made: Fault | undefined, { has, nodes }: StoreFacts): string | undefined {
+function remedyFor(fault: Fault, made: Fault | undefined, store: StoreFacts): string | undefined {
+  const { has, nodes } = store;
+  if (withoutPowerLoss(fault) !== fault && !survives(store, "powerLoss"))
+    return "the store file excludes power losses, so plan a kill, or remove that exception";
   if (fault.fault === "damageDisk" && made === undefined) return `add "${fault.how}" to survivesDamage`;
   if (fault.fault === "silenceConnections" && made === undefined && nodes > 1) return "add limits.silenceMs";
   if (made?.fault === "terminate" && fault.fault === "shutDown")
     return "add limits.stopMs to check its time and its exit code";
   if (made?.fault === "shutDown" && "withinMs" in fault && made.withinMs > fault.withinMs) return "lower limits.stopMs";
   const namesRole = "groups" in fault ? fault.groups.flat().some(isRole) : "target" in fault && isRole(fault.target);
-  return made !== undefined && namesRole && nodes > 1 && !has.includes("isLeader") ? "add isLeader" : undefined;
+  return made !== undefined && namesRole && nodes > 1 && !has.includes("isLeader")
+    ? "add isLeader, or name a node"
+    : undefined;
 }

@@ -10,6 +10,7 @@ import { fileSteps } from "../generate/fault-classes.ts";
 import { memberNames } from "../generate/generate-plan.ts";
 import { isRole } from "../plan/fault-fields.ts";
 import { type Fault, isRepair } from "../plan/faults.ts";
+import { withoutPowerLoss } from "../plan/interrupt-faults.ts";
 import type { CriticalMoment } from "../plan/moments.ts";
 import type { Plan } from "../plan/plan.ts";
 import { type Pace, profiles } from "../plan/profile.ts";
@@ -37,8 +38,6 @@ const moments: readonly CriticalMoment[] = [
 export type RandomOf = (seed: string) => Random;
 
 /**
- * The result may have faults that only the simulator can make. A drill records them as skipped.
- *
  * @param pace limits a load that replaces the plan's own
  */
 export function planOnStore(
@@ -91,8 +90,15 @@ export function planOnStore(
   };
 }
 
-function faultOn(fault: Fault, store: StoreFacts, plan: Pick<Plan, "scenario" | "seed">): Fault[] {
-  if (!isPromised(fault, store) || (fault.fault === "interrupt" && !moments.includes(fault.after))) return [];
+/** Returns the fault, a kill for a power loss that the file excludes, or undefined if the store cannot have it. */
+export function allowedFaultOf(fault: Fault, store: StoreFacts): Fault | undefined {
+  if (!isPromised(fault, store) || (fault.fault === "interrupt" && !moments.includes(fault.after))) return undefined;
+  return survives(store, "powerLoss") ? fault : withoutPowerLoss(fault);
+}
+
+function faultOn(planned: Fault, store: StoreFacts, plan: Pick<Plan, "scenario" | "seed">): Fault[] {
+  const fault = allowedFaultOf(planned, store);
+  if (fault === undefined) return [];
   const names = memberNames(store.nodes);
   const knowsRoles = store.nodes > 1 && store.has.includes("isLeader");
   const nodeOf = (target: string): string => {
@@ -101,10 +107,6 @@ function faultOn(fault: Fault, store: StoreFacts, plan: Pick<Plan, "scenario" | 
     return names[(role >= 0 ? plan.seed + role : Number(target.slice(1)) - 1) % names.length] ?? target;
   };
   if ("from" in fault) return [{ ...fault, from: nodeOf(fault.from), to: nodeOf(fault.to) }];
-  if (fault.fault === "interrupt") {
-    const isBeyondPromise = fault.by.startsWith("powerLoss") && !survives(store, "powerLoss");
-    return [{ ...fault, target: nodeOf(fault.target), by: isBeyondPromise ? "kill" : fault.by }];
-  }
   if (fault.fault === "partition") {
     const groups = fault.groups
       .map((group) => group.filter((name) => isRole(name) || names.includes(name)))
@@ -127,7 +129,6 @@ function faultOn(fault: Fault, store: StoreFacts, plan: Pick<Plan, "scenario" | 
     return faultOn({ fault: "terminate", target: fault.target }, store, plan);
   const changes = {
     ...("target" in fault && { target: nodeOf(fault.target) }),
-    ...("powerLoss" in fault && !survives(store, "powerLoss") && { powerLoss: false }),
     ...(fault.fault === "shutDown" && { withinMs: Math.max(fault.withinMs, store.limits?.stopMs ?? 0) }),
     // Any other scenario means the files of etcd.
     ...("file" in fault &&

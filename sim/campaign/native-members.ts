@@ -79,8 +79,7 @@ function bundleOf(script: string): string {
 }
 
 function binaryBuildOf(source: string): Build {
-  const refusal = (problem: string): UsageError =>
-    new UsageError(`--target etcd: ${source} ${problem}; ${etcdRemedy}`);
+  const refusal = (problem: string): UsageError => new UsageError(`--target etcd: ${source} ${problem}; ${etcdRemedy}`);
   requireNativeGuests("a binary of etcd", "etcd");
   if (findProgram(source) === undefined)
     throw refusal(existsSync(source) ? "is not an executable file" : "does not exist");

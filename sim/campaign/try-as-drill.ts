@@ -7,20 +7,21 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { existsSync } from "node:fs";
 import { join, relative } from "node:path";
-import { createInterface } from "node:readline";
-import type { Readable } from "node:stream";
 import { text } from "node:stream/consumers";
 import { commandFile } from "../../reports/cli/bundles.ts";
 import type { Progress } from "../../reports/cli/command.ts";
 import { faultlineLine } from "../../reports/command-line.ts";
 import { UsageError } from "../../reports/exit-code.ts";
-import type { DrillTrial, SkipNotice } from "../../reports/explain/drill-trial.ts";
+import type { DrillTrial } from "../../reports/explain/drill-trial.ts";
+import { replaceTextFile } from "../../reports/files/output.ts";
 import { readRun } from "../../reports/files/read-run.ts";
 import { readShrunk } from "../../reports/files/run-directory.ts";
 import { isOnlySimulated } from "../../scenarios/drive/checks/table.ts";
 import { isTimeUp } from "../../scenarios/drive/time-up.ts";
 import { causeOf, symptomsOf } from "../../scenarios/findings/causes.ts";
-import type { PlannedBuild } from "../../scenarios/plan/plan.ts";
+import { needsSimulator } from "../../scenarios/plan/interrupt-faults.ts";
+import type { Plan, PlannedBuild } from "../../scenarios/plan/plan.ts";
+import { serialisePlan } from "../../scenarios/plan/plan-format.ts";
 import { isCommandOf } from "../guest/compile/build-command.ts";
 import { isSourceOf } from "../guest/compile/build-etcd.ts";
 import { BuildError } from "../guest/compile/go/build-error.ts";
@@ -52,7 +53,7 @@ export async function tryAsDrill(order: DrillOrder): Promise<DrillTrial | undefi
   const check = failed.checks.find(({ verdict }) => verdict === "violated")?.name;
   if (isOnlySimulated(check)) return { problem: `a drill lacks the check ${check}` };
   try {
-    return await drill(causeOf(failed), await binariesOf(plan, order), order);
+    return await drill(causeOf(failed), plan, await binariesOf(plan, order), order);
   } catch (error) {
     if (isTimeUp(order.signal)) return { problem: "the time limit of --search-s ended it" };
     if (order.signal.aborted) return { problem: "the command was interrupted" };
@@ -68,7 +69,19 @@ export function drillLineOf(path: string): string | undefined {
   const plan = readShrunk(path)?.plan;
   if (plan === undefined || !isGuestPlan(plan) || plan.folder !== undefined) return undefined;
   const target = plan.store !== undefined || areOwn(plan.builds) ? [] : ["--target", subjectOf(plan).name];
-  return faultlineLine(["drill", "--plan", join(path, "shrunk.json"), ...target]);
+  return faultlineLine(["drill", "--plan", planFileFor(plan, path), ...target]);
+}
+
+/**
+ * A drill refuses a fault that only the simulator has, although real timing can take the place of a stalled thread. For
+ * such a plan, this writes a copy without those faults.
+ */
+function planFileFor(plan: Plan, path: string): string {
+  const faults = plan.faults.filter(({ fault }) => !needsSimulator(fault));
+  if (faults.length === plan.faults.length) return join(path, "shrunk.json");
+  const file = join(path, "drill-plan.json");
+  replaceTextFile(file, serialisePlan({ ...plan, faults }));
+  return file;
 }
 
 /** The binaries of etcd for the drill. Empty for a store and for Faultline's member. @throws BuildError */
@@ -99,38 +112,45 @@ function sameSourceOf({ source: name, hash }: PlannedBuild): EtcdSource {
   throw new BuildError(`etcd@${name} has changed since the simulation`);
 }
 
-async function drill(symptom: string | undefined, binaries: readonly string[], order: DrillOrder): Promise<DrillTrial> {
+async function drill(
+  symptom: string | undefined,
+  plan: Plan,
+  binaries: readonly string[],
+  order: DrillOrder,
+): Promise<DrillTrial> {
   const { path, attemptsMax, progress } = order;
+  const planFile = planFileFor(plan, path);
+  const leftOut = plan.faults.flatMap(({ fault }) => (needsSimulator(fault) ? fault.fault : []));
   for (let attempts = 1; ; attempts++) {
     progress.show(`trying real processes: drill ${attempts} of ${attemptsMax}`);
-    const outcome = await runDrill(binaries, order);
+    const outcome = await runDrill(binaries, { ...order, planFile });
     if ("problem" in outcome) return outcome;
     const { run } = readRun(outcome.directory);
     const isShown = symptom !== undefined && symptomsOf(run).includes(symptom);
     const skipped = run.history.flatMap((event) =>
       event.type === "fault" && event.result === "skipped" && event.fault !== "setting" ? event.fault : [],
     );
-    // Further drills would skip the same faults.
-    if (!isShown && attempts < attemptsMax && !outcome.lacksFaults) continue;
-    return { attempts, isShown, directory: relative(path, outcome.directory), skipped: [...new Set(skipped)] };
+    // Further drills would lack the same faults.
+    if (!isShown && attempts < attemptsMax && leftOut.length === 0) continue;
+    return {
+      attempts,
+      isShown,
+      directory: relative(path, outcome.directory),
+      skipped: [...new Set([...leftOut, ...skipped])],
+    };
   }
 }
 
-/** Runs `faultline drill` with the shrunk plan. The members begin with the first binary of etcd. Without one, they are the plan's store, or Faultline's. */
+/** An interrupted drill ends its current step, which can take minutes. It gets a second signal after this time. */
+const orderlyEndMs = 10_000;
+
+/** Runs `faultline drill` with that plan. The members begin with the first binary of etcd. Without one, they are the plan's store, or Faultline's. */
 export async function runDrill(
   [first, ...others]: readonly string[],
-  { path, signal, progress }: Pick<DrillOrder, "path" | "signal"> & Partial<DrillOrder>,
-): Promise<{ readonly directory: string; readonly lacksFaults: boolean } | { readonly problem: string }> {
+  { path, planFile, signal }: Pick<DrillOrder, "path" | "signal"> & { readonly planFile: string },
+): Promise<{ readonly directory: string } | { readonly problem: string }> {
   const target = first === undefined ? [] : ["--target", "etcd"];
-  const flags = [
-    "--plan",
-    join(path, "shrunk.json"),
-    ...target,
-    "--out",
-    join(path, "drill"),
-    "--json",
-    "--needs-fault",
-  ];
+  const flags = ["--plan", planFile, ...target, "--out", join(path, "drill"), "--json"];
   const releases = others.flatMap((binary) => ["--release", binary]);
   signal.throwIfAborted();
   const child = spawn(process.execPath, [commandFile, "drill", ...flags, ...releases], {
@@ -141,38 +161,19 @@ export async function runDrill(
     detached: true,
   });
   // Wait for the drill after an interruption too, because it must still end its members.
-  const interrupt = (): void => void child.kill("SIGTERM");
+  const interrupt = (): void => {
+    child.kill("SIGTERM");
+    setTimeout(() => child.kill("SIGTERM"), orderlyEndMs).unref();
+  };
   signal.addEventListener("abort", interrupt);
-  const [{ directory, lacksFaults }, errors] = await Promise.all([
-    readResults(child.stdout, progress),
-    text(child.stderr),
-    once(child, "close"),
-  ]);
+  const [output, errors] = await Promise.all([text(child.stdout), text(child.stderr), once(child, "close")]);
   signal.removeEventListener("abort", interrupt);
   signal.throwIfAborted();
-  if (directory !== undefined && existsSync(directory)) return { directory, lacksFaults };
+  // A second line is that of the trial.
+  const { run: directory }: { readonly run?: string } = JSON.parse(output.split("\n")[0] || "{}");
+  if (directory !== undefined && existsSync(directory)) return { directory };
   if (child.signalCode !== null) return { problem: `it was ended by ${child.signalCode}` };
   const lines = errors.trimEnd().split("\n");
   // An error may go on with the lines of a log or of the compiler.
   return { problem: lines.findLast((line) => line.startsWith("faultline: ")) ?? lines.at(-1) ?? "" };
-}
-
-/** Reads the JSON lines of a drill, and prints its notices as they arrive. */
-async function readResults(
-  output: Readable,
-  progress: Progress | undefined,
-): Promise<{ readonly directory: string | undefined; readonly lacksFaults: boolean }> {
-  let result: { readonly run?: string } | undefined;
-  let lacksFaults = false;
-  for await (const line of createInterface(output)) {
-    // A line after the result is that of the trial.
-    if (result !== undefined) continue;
-    const record: SkipNotice | { readonly run?: string } = JSON.parse(line);
-    if ("skipNotice" in record) {
-      lacksFaults = true;
-      progress?.print([`drill    ${record.skipNotice}`]);
-      progress?.show("trying real processes, in one drill");
-    } else result = record;
-  }
-  return { directory: result?.run, lacksFaults };
 }

@@ -74,6 +74,9 @@ export const unsimulatedFaults = {
 const isUnsimulated = (fault: Fault): fault is Extract<Fault, { fault: keyof typeof unsimulatedFaults }> =>
   Object.hasOwn(unsimulatedFaults, fault.fault);
 
+export const whyNotOnCore = (fault: Fault): string | undefined =>
+  isUnsimulated(fault) ? unsimulatedFaults[fault.fault] : undefined;
+
 /** Half of all kills happen within a step, after 0 to 5 of its outputs. */
 const outputsMax = 6;
 

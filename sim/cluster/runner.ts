@@ -17,14 +17,19 @@ import type { Plan } from "../../scenarios/plan/plan.ts";
 import { profiles } from "../../scenarios/plan/profile.ts";
 import type { Scenario } from "../../scenarios/plan/scenario.ts";
 import type { RunResult } from "../../scenarios/run.ts";
+import { whyRefused } from "../../scenarios/server/fit-plan.ts";
 import { SimRandom } from "../random.ts";
-import { isRequest } from "./faults.ts";
+import { isRequest, whyNotOnCore } from "./faults.ts";
 import type { Verification } from "./replay.ts";
 import { World, type WorldOptions } from "./world.ts";
 
-/** The plan that a seed generates for the simulator. */
-export const planOf = (scenario: Scenario, seed: number): Plan =>
-  generatePlan(scenario, { seed, random: new SimRandom(seed), world: "sim" });
+/** The plan that a seed generates for the simulator. @throws Error if a user has written a fault that it lacks */
+export function planOf(scenario: Scenario, seed: number): Plan {
+  const plan = generatePlan(scenario, { seed, random: new SimRandom(seed), world: "sim" });
+  const refusal = whyRefused(plan, whyNotOnCore, plan.isWritten ? "all" : "none");
+  if (refusal !== undefined) throw new Error(refusal);
+  return plan;
+}
 
 /** Simulates a whole cluster to the end of the plan, and checks its history. */
 export function runPlan(plan: Plan, options: WorldOptions = {}): RunResult {

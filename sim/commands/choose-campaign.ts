@@ -24,6 +24,7 @@ import { builtInScenario } from "../../reports/files/scenario-file/built-in.ts";
 import { loadScenarioFiles, type ScenarioFile, verifiedPlanOfFile } from "../../reports/files/scenario-file/load.ts";
 import { noContainersInDrills } from "../../reports/files/test-folder.ts";
 import { simulatedScenarios } from "../../scenarios/catalog/index.ts";
+import { namedFaultsOf } from "../../scenarios/catalog/named-faults.ts";
 import { combined } from "../../scenarios/catalog/search/combined.ts";
 import { sufficientRuns } from "../../scenarios/findings/account.ts";
 import type { FileSystemKind } from "../../scenarios/plan/hazards.ts";
@@ -287,18 +288,27 @@ function clusterTasks(selection: Selection, flags: CampaignFlags): { count: numb
   // Later runs only repeat these scenarios.
   const first = eachRunOf(wanted).take(scenarios.length).toArray();
   if (shard === undefined) tellScenariosWithoutRun(named, first);
-  verifyFiles(selection, first);
+  verifyScenarios(
+    selection,
+    eachRunOf(wanted)
+      .take(testedSeeds * named.length)
+      .toArray(),
+  );
   const count = "seed" in wanted.seeds ? first.length : seedsOfShard(wanted.seeds, shard).count;
   const keep = count === 1 && flags.out !== undefined;
   return { count, tasks: eachRunOf(wanted).map((run) => taskOf(selection, run, keep)) };
 }
 
-/** Reports most mistakes in a file before any thread starts. */
-function verifyFiles({ files, guest }: Selection, runs: readonly ChosenRun[]): void {
-  const generate: typeof planOf = guest === undefined ? planOf : subjectOf(guest).planOf;
-  for (const { scenario, compiled } of files) {
-    const first = runs.find((run) => run.scenario === scenario);
-    if (first !== undefined) verifiedPlanOfFile(compiled, first.seed, generate);
+/** The kinds of faults of a scenario can depend on its seed. */
+const testedSeeds = 5;
+
+/** Reports most mistakes in a file, and a named fault that the target lacks, before any thread starts. */
+function verifyScenarios({ named, files, guest }: Selection, runs: readonly ChosenRun[]): void {
+  const subject = guest && subjectOf(guest);
+  for (const { scenario, seed } of runs.filter((run) => named.includes(run.scenario))) {
+    const compiled = files.find((file) => file.scenario === scenario)?.compiled;
+    if (compiled !== undefined) verifiedPlanOfFile(compiled, seed, subject?.planOf ?? planOf);
+    else if (namedFaultsOf(scenario) !== "none") subject?.planOf(scenario, seed, namedFaultsOf(scenario));
   }
 }
 
@@ -315,7 +325,7 @@ function chooseSearch(selection: Selection, flags: CampaignFlags): Campaign["sea
   const from = "seed" in seeds ? seeds.seed : (seeds.to + 1) * smallRunsPerSeed;
   const { first, step } = seedsOfShard({ from, to: from }, selection.shard);
   const turns = "seed" in seeds ? selection.named.map((scenario) => ({ scenario, seed: first })) : [];
-  verifyFiles(selection, turns);
+  verifyScenarios(selection, turns);
   return {
     turns: turns.map((run) => taskOf(selection, run, false)),
     scopes: selection.scopes,

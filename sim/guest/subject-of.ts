@@ -6,11 +6,14 @@ import { generatePlan } from "../../scenarios/generate/generate-plan.ts";
 import { someHazards } from "../../scenarios/plan/hazards.ts";
 import { newestMachine } from "../../scenarios/plan/machine-version.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
+import { type NamedFaults, whyRefused } from "../../scenarios/server/fit-plan.ts";
 import { SimRandom } from "../random.ts";
+import { BuildError } from "./compile/go/build-error.ts";
 import { etcdSubject } from "./servers/etcd/subject.ts";
 import { folderSubject } from "./servers/folder/subject.ts";
 import { storeSubject } from "./servers/store/subject.ts";
 import type { GuestSubject } from "./servers/subject.ts";
+import { whyNotInProfile } from "./world/profile.ts";
 import { type GuestTarget, nativeOf } from "./world/target.ts";
 
 /** New plans get hazards. Those of etcd as WebAssembly get none, because its topics are tuned to machines without them. */
@@ -18,14 +21,19 @@ export function subjectOf({ builds, store, folder, fileSystem }: GuestTarget): G
   if (folder !== undefined) return folderSubject(folder, fileSystem);
   const subject = store === undefined ? etcdSubject(builds) : storeSubject(store, builds);
   const hasHazards = store !== undefined || nativeOf({ builds }) !== undefined;
-  const complete = (generated: Plan): Plan => ({
-    ...subject.complete(generated),
+  const complete = (generated: Plan, named?: NamedFaults): Plan => ({
+    ...subject.complete(generated, named),
     machine: newestMachine,
     ...(hasHazards && { hazards: someHazards(new SimRandom(generated.seed).fork("hazards"), generated.features) }),
     ...(store && { asksSeldom: true }),
     ...(fileSystem && { fileSystem }),
   });
-  const planOf: GuestSubject["planOf"] = (scenario, seed) =>
-    complete(generatePlan(scenario, { seed, random: new SimRandom(seed), world: subject.profile }));
+  const planOf: GuestSubject["planOf"] = (scenario, seed, ofName = "none") => {
+    const generated = generatePlan(scenario, { seed, random: new SimRandom(seed), world: subject.profile });
+    const named = generated.isWritten ? "all" : ofName;
+    const refusal = whyRefused(generated, (fault) => whyNotInProfile(fault, subject.profile), named);
+    if (refusal !== undefined) throw new BuildError(refusal);
+    return complete(generated, named);
+  };
   return { ...subject, complete, planOf };
 }

@@ -4,11 +4,13 @@
 
 import { staleSnapshotsProblem } from "../../scenarios/generate/kind-classes.ts";
 import { faultNameShape } from "../../scenarios/plan/fault-names.ts";
+import type { Fault } from "../../scenarios/plan/faults.ts";
 import type { CampaignSettings } from "../../scenarios/program/campaign.ts";
 import type { ProgramFault } from "../../scenarios/program/faults.ts";
 import { MisuseError } from "../../scenarios/program/misuse.ts";
 import { ignorableNames } from "../../scenarios/program/program-checks.ts";
 import { type ProgramRule, programRuleNames } from "../../scenarios/program/rules/concern.ts";
+import { whyFaultsAreRefused } from "../../scenarios/program/seeds/named-faults.ts";
 import {
   type ProgramFaultKind,
   programFaultKinds,
@@ -30,7 +32,9 @@ import {
   trueOrFalse,
   wholeNumber,
 } from "../../scenarios/shape.ts";
-import { withBuilds } from "../guest/servers/etcd/builds.ts";
+import { whyNotOnCore } from "../cluster/faults.ts";
+import { profileOf, withBuilds } from "../guest/servers/etcd/builds.ts";
+import { whyNotInProfile } from "../guest/world/profile.ts";
 import type { Build } from "../guest/world/target.ts";
 import { SimRandom } from "../random.ts";
 import { assertPlan, duration, isText, natural, plannedFaultShape } from "./fault-shapes.ts";
@@ -154,6 +158,14 @@ const remedies: { readonly [place: string]: string } = {
 /** Returns the settings with simulated etcd members, if there are builds. */
 export const onBuilds = <Given extends PlanSettings>(settings: Given, builds: readonly Build[] | undefined): Given =>
   builds === undefined ? settings : { ...settings, builds: withBuilds(planOf(settings, 1, []), builds).builds };
+
+/** @throws MisuseError if the simulated members cannot have a fault that the user has named */
+export function requireSimulatedFaults(settings: PlanSettings): void {
+  const { builds } = settings;
+  const whyNot = builds === undefined ? whyNotOnCore : (fault: Fault) => whyNotInProfile(fault, profileOf(builds));
+  const refusal = whyFaultsAreRefused(settings, whyNot);
+  if (refusal !== undefined) throw new MisuseError(refusal);
+}
 
 /** @throws MisuseError that names the wrong option */
 export function settingsOf(options: SimulateOptions): Settings {

@@ -8,8 +8,8 @@ import { isInRun } from "../sandbox/run-scope.ts";
 import { assertRealTimers } from "../sandbox/virtual-time.ts";
 import { redirectGrpcChannels } from "./client/channel.ts";
 import { compileEtcd } from "./go/packages.ts";
-import { onBuilds, type SimulateOptions, settingsOf } from "./options.ts";
-import { isGenerated } from "./properties/generated.ts";
+import { onBuilds, requireSimulatedFaults, type SimulateOptions, settingsOf } from "./options.ts";
+import { hasNamedKinds, isGenerated } from "./properties/generated.ts";
 import { type Environment, type SimulatedRuns, SimulationRunner } from "./run-campaign.ts";
 import type { Trial } from "./run-program.ts";
 import type { Program, Simulation } from "./simulation.ts";
@@ -36,7 +36,10 @@ export async function simulateIn<Result, Fixture>(
   const settings = etcdSource === undefined ? given : onBuilds(given, [await compileEtcd(etcdSource, signal)]);
   const userRequests = users === undefined ? [] : await environment.userRequests(users).catch(refuseUsers);
   const histories = Math.max(historiesMax, typeof seeds === "number" ? seeds : seeds.length);
-  const real = settings.isSimulated ? undefined : await environment.realWorld(settings);
+  // `faultPlan` cannot know the target, so a run skips those of its faults that the members lack.
+  const named = isGenerated(options.faults) && !hasNamedKinds(options.faults) ? { ...settings, planned: [] } : settings;
+  if (settings.isSimulated) requireSimulatedFaults(named);
+  const real = settings.isSimulated ? undefined : await environment.realWorld(named);
   const code = { userRequests, prepare: preparationOf(options, program) };
   const property = isGenerated(options.faults) ? String(program) : undefined;
   return await new SimulationRunner({ environment, settings, code, real, histories, property }).run();

@@ -10,6 +10,7 @@ import { workload } from "../../scenarios/authoring/workload.ts";
 import { assertBalance } from "../../scenarios/drive/balance.ts";
 import { nodeChecks } from "../../scenarios/drive/checks/table.ts";
 import { atOnce } from "../../scenarios/drive/work.ts";
+import type { PlannedFault } from "../../scenarios/plan/faults.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
 import { at } from "../../scenarios/plan/timeline.ts";
 import { fitPlan } from "../../scenarios/server/fit-plan.ts";
@@ -102,6 +103,20 @@ describe("a plan that is fitted to a store", () => {
     ["snapshotInstalled", { meets: ["snapshotInstalled"] }, {}, /does not show/],
   ])("lists what it has lost of %s", (name, options, store, reason) => {
     expect(fitted(options, store).leftOut).toMatchObject([{ name, reason: expect.stringMatching(reason) }]);
+  });
+
+  test.each<[PlannedFault[], Partial<StoreFacts>, RegExp]>([
+    [[...crash, at(9).damageDisk("n1", { how: "cutFile" })], {}, /fault damageDisk: .*add "cutFile" to survivesDamage/],
+    [[at(9).powerLoss("n1")], contractOf({ exceptFaults: ["powerLoss"] }), /fault powerLoss: .* so plan a kill/],
+    [[at(9).kill("leader")], { nodes: 3 }, /in place of "leader"; add isLeader, or name a node/],
+    [[at(9).kill("n3")], {}, /target "n1" in place of "n3"/],
+  ])("is refused if its user has written %j, which it would lose", (faults, store, reason) => {
+    expect(() => fitted({ faults }, store, { isWritten: true })).toThrow(reason);
+  });
+
+  test("keeps a written fault whose nodes are random, or whose files are widened", () => {
+    const faults = [{ ...at(9).kill("leader"), isRandom: true }, at(9).slowFile("n1", { byMs: 5, file: "log" })];
+    expect(fitted({}, { nodes: 3 }, { faults, isWritten: true }).faults).toHaveLength(2);
   });
 
   test("lists the settings that its user has chosen, and nothing else", () => {

@@ -147,8 +147,8 @@ export const brokenRows: readonly BrokenRow[] = [
   },
   {
     kind: "core",
-    name: "has only a fault that the simulator cannot make",
-    scenario: 'faults: [at(100).stall("n1", { byMs: 4, restMs: 100 })]',
+    name: "has only a fault that finds no leader",
+    scenario: 'faults: [at(0).kill("leader")]',
     shows: /the only fault of the plan was skipped/,
   },
   {

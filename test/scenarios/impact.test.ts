@@ -50,11 +50,25 @@ function measured(
   const { faults, longestGap } = all;
   const check = (limitMs: number, isComplete = true, hitMs = Infinity) =>
     checkFailoverLimit(all, { limitMs, isComplete, hitMs });
-  return { impacts: faults.map(({ impact }) => impact), longestGap, check };
+  return { impacts: faults.map(({ impact }) => impact), longestGap, check, all };
 }
 
 const kill: Step = ["kill", "n1", 1_000, 1_010];
 const before = [role("n1", 0, "leader", 1), ...puts("n1", 0, 1_000)];
+
+test("a default limit judges a gap only outside the times in which the cluster was meant to have no quorum", () => {
+  const events = [...before, ...puts("n1", 1_100, 9_000, false), ...puts("n1", 9_100, 10_000)];
+  const { all } = measured([], events);
+  const limit = { limitMs: 3_000, remedy: "set failover-limit", isComplete: true };
+  const checkWith = (toMs: number) => checkFailoverLimit(all, { ...limit, excused: [{ fromMs: 1_200, toMs }] });
+  expect(checkFailoverLimit(all, limit)).toMatchObject({
+    verdict: "violated",
+    detail: expect.stringMatching(/for 8100 ms; .*; set failover-limit$/),
+  });
+  expect([checkWith(5_000).verdict, checkWith(7_000).verdict]).toEqual(["violated", "holds"]);
+  const excused = [{ fromMs: 1_200, toMs: 7_000 }];
+  expect(checkFailoverLimit(all, { limitMs: 3_000, isComplete: true, excused }).verdict).toBe("violated");
+});
 
 test("an accepted delete does not end a gap, because etcd takes it while it refuses each put", () => {
   const deletion = put("n1", 3_000, 3_000, true).map((event): Event => {

@@ -15,9 +15,10 @@ import { idleWrittenFaults } from "../../scenarios/findings/idle-written-faults.
 import { judge } from "../../scenarios/findings/judgement.ts";
 import type { HistoryEvent } from "../../scenarios/history/history.ts";
 import { madeFaults } from "../../scenarios/history/made-faults.ts";
+import type { PlannedFault } from "../../scenarios/plan/faults.ts";
 import { planOf, runPlan } from "../../sim/cluster/runner.ts";
 import { markGenerated } from "../../sim/program/properties/generated.ts";
-import { type RunScenarioOptions, runScenario } from "../../sim.ts";
+import { type RunScenarioOptions, runScenario, simulate } from "../../sim.ts";
 
 expect.extend({ toHold });
 
@@ -221,6 +222,32 @@ test("each written fault that does nothing has a warning with a remedy, and no r
     ].map((pattern) => expect.stringMatching(pattern)),
   );
   expect(warningsOf([at(0).killAll(), faults(["pauses"], { quietMs: 500, lengthMs: 500 })])).toEqual([]);
+});
+
+test("a run without one of its written faults, or without a named kind, is unknown although others were made", () => {
+  const runOf = (...planned: PlannedFault[]) => runPlan(planWith(() => [at(3_000).kill("n1"), ...planned]));
+  const missing = (detail: string) => ({ name: "faults", verdict: "unknown", detail: expect.stringContaining(detail) });
+  expect(runOf(at(4_000).pause("n1")).checks).toContainEqual(
+    expect.objectContaining(missing("the fault pause is missing, because it did nothing at 4000 ms")),
+  );
+  expect(runOf({ ...at(4_000).pause("n1"), isRandom: true }).checks).toContainEqual(
+    expect.objectContaining(missing("no fault of the kind pause took effect")),
+  );
+  const random = ["n1", "n2"].map((node) => ({ ...at(4_000).pause(node), isRandom: true }));
+  for (const planned of [[at(4_000).pause("n2")], [at(4_000).resume("n2")], random])
+    expect(runOf(...planned).verdict).toBe("holds");
+});
+
+test.each([
+  ["cannot have its fault stall", at(100).stall("n1", { byMs: 4, restMs: 100 })],
+  ["is not before the end of the fault phase", at(9_000).pause("n1")],
+])("a scenario that %s is refused", (text, planned) => {
+  expect(() => planWith(() => [at(3_000).kill("n1"), planned])).toThrow(text);
+});
+
+test("simulate refuses a fault that the core lacks", async () => {
+  const stall = at(100).stall("n1", { byMs: 4, restMs: 100 });
+  await expect(simulate({ faults: [stall] }, async () => {})).rejects.toThrow("cannot have the fault stall");
 });
 
 test("if all faults miss, only a written plan fails its command or its test", async () => {

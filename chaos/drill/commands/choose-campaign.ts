@@ -19,27 +19,27 @@ import { requireRunsInShard, type Shard, shardFileOf, shardOfFlags } from "../..
 import { faultlineLine } from "../../../reports/command-line.ts";
 import { UsageError } from "../../../reports/exit-code.ts";
 import { linesOfCluster } from "../../../reports/explain/cluster-text.ts";
-import type { SkipNotice } from "../../../reports/explain/drill-trial.ts";
 import { hashOfFiles, hashOfTexts } from "../../../reports/files/hash.ts";
 import { openKnownFailures } from "../../../reports/files/known-failures.ts";
 import { replaceTextFile } from "../../../reports/files/output.ts";
 import { verifiedPlanOfFile } from "../../../reports/files/scenario-file/load.ts";
 import { scenarios } from "../../../scenarios/catalog/index.ts";
+import { namedFaultsOf } from "../../../scenarios/catalog/named-faults.ts";
 import { combined } from "../../../scenarios/catalog/search/combined.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 import type { ClusterState } from "../../../scenarios/run.ts";
-import { fitPlan } from "../../../scenarios/server/fit-plan.ts";
+import type { NamedFaults } from "../../../scenarios/server/fit-plan.ts";
 import { toolVersion } from "../../../scenarios/version.ts";
 import { programNamed } from "../../cluster/programs.ts";
 import { isPromised } from "../faults/unpromised.ts";
 import { type DrillOptions, drillLine, generateDrill, profileOf, unlessCutOff } from "../record/drill-plans.ts";
 import { type ChosenScenarios, chooseScenarios, whyNotDrilled } from "../search/choose-scenarios.ts";
+import { fitDrill } from "../search/fit-drill.ts";
 import { planSourceOf } from "../search/plan-source.ts";
 import { plannedDrills, searchedDrills } from "../search/stages.ts";
 import { SearchLoad, summaryOfSearch } from "../search/summary.ts";
 import type { TargetOptions } from "../targets/parse-target.ts";
 import type { Planner, Target } from "../targets/target.ts";
-import { linesOfImpossibleFaults, requirePossibleFault } from "./impossible-faults.ts";
 import { surveyTarget } from "./survey.ts";
 
 export interface DrillFlags extends TargetOptions {
@@ -52,16 +52,12 @@ export interface DrillFlags extends TargetOptions {
   readonly keepGoing?: boolean;
   readonly excuse?: string;
   readonly accepted?: string;
-  /** The earlier name of `excuse`. */
-  readonly known?: string;
   readonly shrinkS?: number;
   readonly shard?: string;
   readonly jobs?: number;
   readonly network: string;
   readonly probe?: boolean;
   readonly dryRun?: boolean;
-  /** For `faultline sim`: refuses a plan if this machine can make none of its faults. */
-  readonly needsFault?: true;
   readonly out: string;
   readonly verbose?: true;
   readonly json?: boolean;
@@ -138,6 +134,11 @@ type StagesOf = (
 
 const searchedOf = (target: Target) => target.searchScenario ?? combined;
 
+interface AskedPlan {
+  readonly plan: Plan;
+  readonly named: NamedFaults;
+}
+
 function choosePlans({
   flags,
   seeds,
@@ -151,30 +152,27 @@ function choosePlans({
   if (!("seed" in seeds)) requireAtMost(seeds, seedsMax, "use --search-s for a longer campaign");
   const runs = given === undefined ? chooseRuns({ scenarios: chosen, seeds, shard }) : [];
   if (shard === undefined && !runsAll) tellScenariosWithoutRun(chosen, runs);
-  const makers = runs.map(({ scenario, seed }): ((options: DrillOptions, planner?: Planner) => Plan | []) => {
+  const makers = runs.map(({ scenario, seed }): ((options: DrillOptions, planner?: Planner) => AskedPlan | []) => {
     if (scenario === combined || scenario === target.searchScenario)
-      return (options, planner) => planner?.(seed) ?? generateDrill(scenario, seed, profileOf(options));
+      return (options, planner) => ({
+        plan: planner?.(seed) ?? generateDrill(scenario, seed, profileOf(options)),
+        named: "none",
+      });
     const file = files.find((one) => one.scenario === scenario)?.compiled;
     const plan = file === undefined ? generateDrill(scenario, seed) : verifiedPlanOfFile(file, seed, generateDrill);
-    return () => (!runsAll || target.facilities.includes("ownMember") || isPromised(plan) ? plan : []);
+    const named = file === undefined ? namedFaultsOf(scenario) : "all";
+    return () => (!runsAll || target.facilities.includes("ownMember") || isPromised(plan) ? { plan, named } : []);
   });
   return (options, planner) => {
-    const plans = (given === undefined ? makers.flatMap((make) => make(options, planner)) : [given]).flatMap((plan) => {
-      const fitted = fitPlan(plan, options.target);
+    const asked: AskedPlan[] = given ? [{ plan: given, named: "all" }] : makers.flatMap((it) => it(options, planner));
+    const plans = asked.flatMap(({ plan, named }) => {
+      const fitted = fitDrill(plan, options, named);
       if (!("problem" in fitted)) return [fitted];
       if (!runsAll) throw new UsageError(fitted.problem);
       process.stderr.write(`faultline: left out: ${fitted.problem}\n`);
       return [];
     });
     if (shard !== undefined) requireRunsInShard(plans.length, flags);
-    for (const plan of given === undefined ? [] : plans) {
-      const { capabilities } = options.machine;
-      if (flags.needsFault) requirePossibleFault(plan, capabilities);
-      for (const line of linesOfImpossibleFaults(plan, capabilities)) {
-        if (flags.needsFault) process.stdout.write(`${JSON.stringify({ skipNotice: line } satisfies SkipNotice)}\n`);
-        else process.stderr.write(`${line}\n`);
-      }
-    }
     const states: ClusterState[] = [];
     return {
       plans,
@@ -204,8 +202,7 @@ function chooseSearch(choice: Choice, ms: number): StagesOf {
       neededRuns: planner?.plans,
       longerSearch(runMs) {
         const limit = ["--search-s", String(sufficientSeconds(runMs, planner?.plans))];
-        const argv = choice.argv.map((word) => word.replace(/^--known(?==|$)/, "--excuse"));
-        return faultlineLine(["drill", ...withSearchLimit(argv, limit)], choice.target.selection?.environment);
+        return faultlineLine(["drill", ...withSearchLimit(choice.argv, limit)], choice.target.selection?.environment);
       },
       view(result) {
         const summary = { ...summaryOfSearch(result, { target: options.target.name, jobs, load }), tool: toolVersion };

@@ -23,14 +23,13 @@ import {
 } from "../../../reports/cli/flags.ts";
 import { seedsOf } from "../../../reports/cli/seeds.ts";
 import { exitCodes, UsageError } from "../../../reports/exit-code.ts";
-import { row } from "../../../reports/explain/screen.ts";
 import { replaceTextFile, requireWritableDirectory } from "../../../reports/files/output.ts";
 import { readPlanFile } from "../../../reports/files/plan-file.ts";
 import { compileNode } from "../../../reports/files/scenario-file/compile-node.ts";
 import { compileStore, presentTargetOf, storePathOf } from "../../../reports/files/scenario-file/compile-store.ts";
 import { readTestFolder } from "../../../reports/files/test-folder.ts";
 import { TimeLimit } from "../../../reports/time-limit.ts";
-import { isTimeUp, TimeIsUp } from "../../../scenarios/drive/time-up.ts";
+import { isTimeUp } from "../../../scenarios/drive/time-up.ts";
 import { isStepPlan } from "../../../scenarios/plan/any-plan.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 import { hasCrashed } from "../../../scenarios/store/trial.ts";
@@ -76,12 +75,7 @@ export function run(argv: readonly string[], compiler?: TargetOptions["compiler"
     .addOption(flag("--keep-going", "(default in a search)"))
     .addOption(flag("--no-keep-going"))
     .addOption(flag("--excuse", "a new signature fails the command once, and is added"))
-    .addOption(flag("--accepted").conflicts("known"))
-    .addOption(
-      new Option("--known <dir>", "with --search-s: the same as --excuse, so it accepts each new failure")
-        .conflicts("excuse")
-        .hideHelp(),
-    )
+    .addOption(flag("--accepted"))
     .addOption(
       flag(
         "--shrink-s",
@@ -118,7 +112,6 @@ export function run(argv: readonly string[], compiler?: TargetOptions["compiler"
     .addOption(flag("--out").default(defaultOut))
     .addOption(flag("--verbose"))
     .addOption(flag("--json", "one object for each run, or one for a whole search"))
-    .addOption(new Option("--needs-fault").hideHelp())
     .addHelpText("after", help);
   return runVerb(program, argv, (names: readonly string[], flags: GivenFlags) => {
     const procedure = procedureOf(argv, names, flags);
@@ -130,7 +123,7 @@ const help = `${termsHelp}
 Networks:
   proxy needs no privileges and no tools. netns runs the drill in network and mount namespaces of its own, as root or
   as an ordinary user if the system allows user namespaces. It drops real packets and fills real (small) disks, and it
-  changes nothing outside. A fault that the machine or the target does not support is skipped; the report says why.
+  changes nothing outside. A drill refuses a scenario or a plan with a fault that the machine or the target lacks.
 
 Search:
   Without scenario names, --search-s combines loads, faults and settings in each run. The seeds determine
@@ -192,23 +185,11 @@ async function drill(names: readonly string[], given: GivenFlags, argv: readonly
     throw new UsageError(`--network "${network}" is unknown; use proxy, netns or auto`);
   }
   checkCombination(flags, target);
-  // A drill that has started itself again in its namespaces has already warned.
-  if (flags.known !== undefined && !isInside()) warnOfKnown(flags.known);
   const campaign = await chooseCampaign({ argv, names, flags, seeds, target, plan, storeFiles });
   await target.build?.();
   const chosen = await chooseNetwork(network, target);
   if ("exitCode" in chosen) return chosen.exitCode;
   return runDrills(campaign, target, chosen.network, { ...flags, seed });
-}
-
-/** In `faultline sim`, `--known` has the opposite meaning. */
-function warnOfKnown(directory: string): void {
-  const path = shellWord(directory);
-  const lines = row(
-    "warning",
-    `in a drill, --known accepts each new failure: it fails once, and a retry passes. If you want that, write --excuse ${path}. In CI, write --accepted ${path}`,
-  );
-  for (const line of lines) process.stderr.write(`${line}\n`);
 }
 
 const jobsMax = 16;
@@ -222,10 +203,6 @@ function checkCombination(flags: DrillFlags, target: Target): void {
   };
   if (searchS === undefined) {
     refuseKeepGoing(flags);
-    refuseIf(
-      flags.known !== undefined,
-      "in a drill, --known accepts each new failure, and needs --search-s. Without a search, give --excuse instead, or --accepted in CI",
-    );
     refuseIf(shrinkS > 0, "a drill shrinks only the findings of a search: add --search-s, or leave --shrink-s out");
     // The default seed differs between machines.
     refuseIf(
@@ -301,14 +278,8 @@ async function chooseNetwork(
 const diskAbilities: readonly Ability[] = ["powerLoss", "fullDisk", "failingSync", "slowSync"];
 
 /** Adds the time limit of a search to the interruption. */
-function signalOf({ searchS, shrinkS, probe, needsFault }: DrillFlags, interruption: AbortSignal): AbortSignal {
-  if (searchS !== undefined && probe !== true) return new TimeLimit(interruption).start({ searchS, shrinkS }).signal;
-  if (!needsFault) return interruption;
-  // `faultline sim` interrupts its drill at its own time limit.
-  const urgent = new AbortController();
-  interruption.addEventListener("abort", () => urgent.abort(new TimeIsUp()));
-  return urgent.signal;
-}
+const signalOf = ({ searchS, shrinkS, probe }: DrillFlags, interruption: AbortSignal): AbortSignal =>
+  searchS === undefined || probe ? interruption : new TimeLimit(interruption).start({ searchS, shrinkS }).signal;
 
 /** Probes the machine, and runs the campaign unless the probe is all that was asked for. */
 async function runDrills(
@@ -369,7 +340,7 @@ async function runDrills(
       return warned !== undefined && hasCrashed(warned.run) ? exitCodes.failed : exitCodes.passed;
     }
     const summary = `${title} ${capabilitySummary(capabilities, target.possibleAbilities)}`;
-    // The machine limits the faults of a search. A scenario reports each of its own faults that is skipped.
+    // The machine limits the faults of a search. Any other drill has the faults that its user has named.
     const told = flags.searchS !== undefined || flags.verbose ? [summary, ...lines] : lines;
     if (!isTimeUp(signal)) for (const line of told) process.stderr.write(`${line}\n`);
     const options = { target, machine, out: flags.out, signal };

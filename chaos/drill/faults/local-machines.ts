@@ -18,17 +18,20 @@ import type { Cluster } from "../members/cluster.ts";
 import { disksOf, flipBit } from "./disk-faults.ts";
 import { setFailpoint } from "./failpoints.ts";
 import type { FaultContext } from "./fault-context.ts";
+import type { GuardedRestore } from "./guarded-restore.ts";
 import { followLog } from "./log-moments.ts";
 import { operatorOf } from "./operator.ts";
 
+/** @param guard only for a program that does not promise to survive an old disk */
 export function localMachines(
   capabilities: Capabilities,
   context: FaultContext,
+  guard: GuardedRestore | undefined,
 ): Machines & { readonly operator: EtcdOperator | undefined; readonly lostDisks: LostDisks } {
   const { cluster, processes, background } = context;
   const { names, links, disks, points } = processes;
   const operator = operatorOf(context);
-  const lostDisks = new LostDisks(disksOf(context), operator);
+  const lostDisks = new LostDisks(guard?.around(disksOf(context)) ?? disksOf(context), operator);
   /** Each ends the wait for a moment, and lets a held call go on. Bounded by the faults of the plan. */
   const releases: (() => Promise<void>)[] = [];
   const silence = async (name: string, connection: number | undefined) => {
@@ -54,8 +57,9 @@ export function localMachines(
     losePower: (hit) => workOf(() => processes.losePower(hit)),
     shutDown: (name, withinMs) => workOf(() => processes.shutDown(name, withinMs)),
     *start(down, how) {
-      yield* workOf(() => Promise.all(down.map((name) => processes.startMember(name))));
-      return yield* lostDisks.replaceWiped(down, how);
+      const start = (name: string) => guard?.start(name) ?? processes.startMember(name).then(() => []);
+      const remarks = yield* workOf(() => Promise.all(down.map(start)));
+      return [...remarks.flat(), ...(yield* lostDisks.replaceWiped(down, how))];
     },
     pause: (name) => processes.pause(name),
     resume: (name) => processes.resume(name),

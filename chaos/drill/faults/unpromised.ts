@@ -4,11 +4,22 @@
  */
 
 import type { CheckResult, Violation } from "../../../scenarios/check/verdict.ts";
+import { crashReasonIn } from "../../../scenarios/drive/logs/crash-log.ts";
 import type { HistoryEvent } from "../../../scenarios/history/history.ts";
 import { harmOfFault } from "../../../scenarios/plan/faults.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 
 const reason = "etcd does not promise to survive an old copy of a disk";
+const remedy =
+  "replace a member instead of restoring its disk, and test the other faults in a scenario without a restore";
+
+/** The next step for an operator whose etcd has panicked on its old data. */
+export const stalePanicText =
+  'the known panic of etcd on a stale snapshot ("tocommit is out of range"); after a real restore, run etcdctl move-leader before the start, or replace the member';
+
+/** Its leader remembers a longer log. A new leader remembers nothing, and sends the member all that it lacks. */
+export const isStalePanic = (log: readonly string[]): boolean =>
+  /tocommit\(\d+\) is out of range/.test(crashReasonIn(log) ?? "");
 
 /** The calls of these violations are their whole evidence. A lost write, for example, names only the write. */
 const rulesOfAnswers = ["wrong-answer", "no-order", "real-time", "revision-claimed-twice"];
@@ -24,7 +35,7 @@ const checksOfGuardedRestore = ["linearizable", "durable", "failover-limit"];
 /**
  * Turns the violations that such a fault can explain into undecided checks. One that was complete before it stays.
  *
- * @param isGuarded the restore has had the cycle of an operator's nodes
+ * @param isGuarded the other nodes served before the restore, and got no fault until its end
  */
 export function withoutUnpromised(
   checks: readonly CheckResult[],
@@ -48,10 +59,18 @@ export function withoutUnpromised(
         calls.length > 0 &&
         calls.every((id) => endedBefore.has(id))
       : endedAtMs < restore.atMs;
+  const ofRestored = new Set(
+    history.flatMap((event) =>
+      event.type === "watchOpen" && restore.members.includes(event.member) ? event.watch : [],
+    ),
+  );
+  // The other members have lost nothing, so their watches must be right.
+  const isOfOthers = ({ watches }: Violation): boolean =>
+    isGuarded && watches.length > 0 && !watches.some((watch) => ofRestored.has(watch));
   return checks.map((check) => {
     if (check.verdict !== "violated" || (isGuarded && checksOfGuardedRestore.includes(check.name))) return check;
-    const earlier = check.violations.filter(isEarlier);
-    if (earlier[0] !== undefined) return { ...check, detail: earlier[0].text, violations: earlier };
-    return { ...check, verdict: "unknown", detail: `${reason}: ${check.detail}`, violations: [] };
+    const proven = check.violations.filter((it) => isEarlier(it) || isOfOthers(it));
+    if (proven[0] !== undefined) return { ...check, detail: proven[0].text, violations: proven };
+    return { ...check, verdict: "unknown", detail: `${reason}: ${check.detail}; ${remedy}`, violations: [] };
   });
 }

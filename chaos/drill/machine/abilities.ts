@@ -34,7 +34,7 @@ export const capabilitiesFrom = (answerOf: (ability: Ability) => Answer): Capabi
 /** The reason why it is not possible; undefined if it is. */
 export const whyNot = (answer: Answer): string | undefined => ("whyNot" in answer ? answer.whyNot : undefined);
 
-/** The reason why a drill would skip the fault; undefined if it can make it. */
+/** The reason why a drill cannot make the fault; undefined if it can make it. */
 export const whyNotPossible = (fault: Fault, capabilities: Capabilities): string | undefined =>
   allAbilitiesOf(fault)
     .map((ability) => whyNot(capabilities[ability]))

@@ -7,7 +7,7 @@ import type { Run } from "../../../scenarios/drive/run.ts";
 import type { Server } from "../../../scenarios/drive/server.ts";
 import { start, type Work } from "../../../scenarios/drive/work.ts";
 import { type Attempt, attemptsIn, lengthMsOf } from "../../../scenarios/impact/attempts.ts";
-import { checkFailoverLimit } from "../../../scenarios/impact/failover-limit.ts";
+import { checkFailoverLimit, type FailoverLimit, type Period } from "../../../scenarios/impact/failover-limit.ts";
 import { measureFaults, type ObservedFault, type ObservedOutage } from "../../../scenarios/impact/impacts.ts";
 import { Probes, type ProbeWorld } from "../../../scenarios/impact/probes.ts";
 import type { Fault } from "../../../scenarios/plan/faults.ts";
@@ -21,6 +21,8 @@ export interface NodeObservations {
   readonly faults: readonly ObservedFault[];
   /** Only during an operator's own command. */
   readonly outages?: readonly ObservedOutage[];
+  /** When the faults or the command left the cluster unable to take writes. */
+  readonly excused: readonly Period[];
   /** When the first node went away against the plan. Infinite if none did. */
   readonly hitMs: number;
 }
@@ -29,9 +31,7 @@ interface MeteredDrill extends Pick<ProbeWorld, "nowMs" | "later" | "slowness"> 
   readonly cluster: Cluster;
   readonly server: Server;
   readonly startsMembers: boolean;
-  readonly failoverLimitMs?: number | undefined;
-  /** An outage can begin at any time, without a fault of the drill. */
-  readonly hasProcedure: boolean;
+  readonly failoverLimit?: FailoverLimit | undefined;
   readonly observed: (() => NodeObservations) | undefined;
   /** The time 0 of the history, on the clock of those observations. */
   readonly zeroMs: number;
@@ -43,15 +43,13 @@ const readMs = 1_000;
 export class ImpactMeter {
   readonly #run: Run;
   readonly #drill: MeteredDrill;
-  readonly #limitMs: number | undefined;
   readonly #probes: Probes | undefined;
 
   constructor(run: Run, drill: MeteredDrill) {
     this.#run = run;
     this.#drill = drill;
-    this.#limitMs = drill.failoverLimitMs;
     // The plans of a search have audits. They look for stuck nodes, which a further call could cure.
-    if (run.plan.audits === undefined || this.#limitMs !== undefined) this.#probes = probesOf(run, drill);
+    if (run.plan.audits === undefined || drill.failoverLimit !== undefined) this.#probes = probesOf(run, drill);
   }
 
   aroundFault(fault: Fault, making: Work): Work {
@@ -70,9 +68,9 @@ export class ImpactMeter {
     readonly figures: Pick<RunResult, "impacts" | "unavailableMs">;
     readonly checks: readonly CheckResult[];
   } {
-    const [{ recorder, log, isComplete }, limitMs] = [this.#run, this.#limitMs];
+    const [{ recorder, log, isComplete }, limit] = [this.#run, this.#drill.failoverLimit];
     const { history } = recorder;
-    const { reads, faults: observed, outages = [], hitMs } = observationsOf(this.#drill);
+    const { reads, faults: observed, outages = [], excused, hitMs } = observationsOf(this.#drill);
     const probes = [...(this.#probes?.attempts ?? []), ...reads];
     const measured = measureFaults({ history, outcomes: log.outcomes, probes, observed, outages });
     const { faults, longestGap } = measured;
@@ -81,14 +79,15 @@ export class ImpactMeter {
         impacts: faults.map(({ impact }) => impact),
         ...(longestGap && { unavailableMs: Math.round(lengthMsOf(longestGap)) }),
       },
-      checks: limitMs === undefined ? [] : [checkFailoverLimit(measured, { limitMs, isComplete, history, hitMs })],
+      checks:
+        limit === undefined ? [] : [checkFailoverLimit(measured, { ...limit, excused, isComplete, history, hitMs })],
     };
   }
 }
 
 /** Returns them on the clock of the history. */
 function observationsOf({ observed, zeroMs }: MeteredDrill): NodeObservations {
-  const { reads = [], faults = [], outages = [], hitMs = Infinity } = observed?.() ?? {};
+  const { reads = [], faults = [], outages = [], excused = [], hitMs = Infinity } = observed?.() ?? {};
   return {
     reads: reads.map((it) => ({ ...it, beganMs: it.beganMs - zeroMs, endedMs: it.endedMs - zeroMs })),
     faults: faults.map((it) => ({
@@ -98,6 +97,7 @@ function observationsOf({ observed, zeroMs }: MeteredDrill): NodeObservations {
       toMs: it.toMs - zeroMs,
     })),
     outages: outages.map((it) => ({ ...it, fromMs: it.fromMs - zeroMs, toMs: it.toMs - zeroMs })),
+    excused: excused.map((it) => ({ fromMs: it.fromMs - zeroMs, toMs: it.toMs - zeroMs })),
     hitMs: hitMs - zeroMs,
   };
 }
@@ -113,7 +113,7 @@ function probesOf({ recorder }: Run, drill: MeteredDrill): Probes {
       nowMs,
       later,
       history: recorder.history,
-      fillsPauses: drill.failoverLimitMs !== undefined || drill.hasProcedure,
+      fillsPauses: drill.failoverLimit !== undefined,
     },
     slowness: drill.slowness,
     hasOwnReads: drill.observed !== undefined,

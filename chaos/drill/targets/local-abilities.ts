@@ -1,7 +1,7 @@
 /*
  * Determines which faults a drill can make on this machine with these members. It tests each ability before the drill
- * begins, where a test is possible. Each result is a method, or the reason why there is none; the report shows that
- * reason for each skipped fault.
+ * begins, where a test is possible. Each result is a method, or the reason why there is none; a drill that needs the
+ * fault is refused with that reason.
  */
 import { rmSync } from "node:fs";
 import { join } from "node:path";

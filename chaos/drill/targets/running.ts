@@ -13,6 +13,12 @@ import type { OpenTarget, Target } from "./target.ts";
 
 const whyNot = "the cluster was running before the drill, which does not control its processes, disks and links";
 
+/** As for a nodes file with etcd's default election timeout. */
+const failoverLimit = {
+  limitMs: 15_000,
+  remedy: "if you expect such a gap, set failover-limit in a nodes file, and use --target nodes:FILE",
+};
+
 /** @param endpoints `host:port` of each member */
 export const runningTarget = (endpoints: readonly string[]): Target => ({
   name: endpoints.join(","),
@@ -34,6 +40,7 @@ async function open(names: readonly string[], options: ClusterOptions): Promise<
     return {
       cluster,
       foreign: { machines: foreignMachines(names, whyNot) },
+      failoverLimit,
       close: () => cluster.close().then(() => ({})),
     };
   } catch (error) {

@@ -10,6 +10,7 @@ import type { Untested } from "../../../scenarios/findings/untested.ts";
 import type { GuidedScenario } from "../../../scenarios/generate/recipe.ts";
 import type { Tested, Variables } from "../../../scenarios/history/tested.ts";
 import type { Attempt } from "../../../scenarios/impact/attempts.ts";
+import type { FailoverLimit } from "../../../scenarios/impact/failover-limit.ts";
 import type { Plan, PlannedMember } from "../../../scenarios/plan/plan.ts";
 import type { Facility, WorldProfile } from "../../../scenarios/plan/profile.ts";
 import type { Scenario } from "../../../scenarios/plan/scenario.ts";
@@ -104,7 +105,7 @@ export interface OpenTarget {
   /** Absent: those of the cluster's server. */
   readonly finalReads?: FinalReads;
   /** The longest time for which a fault may stop the writes. Absent: the run has no check `failover-limit`. */
-  readonly failoverLimitMs?: number | undefined;
+  readonly failoverLimit?: FailoverLimit;
   /** The processes that do the members' work. Absent: they may be elsewhere, for example in containers. */
   readonly pids?: (() => readonly number[]) | undefined;
   /** Removes all that the run has created, and repairs what it has broken. @throws ClusterError */

@@ -30,11 +30,13 @@ import { textsOfSettings } from "../../../scenarios/store/settings.ts";
 import { ClusterError, LateStartError } from "../../cluster/cluster-error.ts";
 import type { ProcessEnd } from "../../cluster/process/supervisor.ts";
 import { Background } from "../faults/background.ts";
+import type { FaultContext } from "../faults/fault-context.ts";
+import { GuardedRestore } from "../faults/guarded-restore.ts";
 import { localMachines } from "../faults/local-machines.ts";
 import { withoutUnpromised } from "../faults/unpromised.ts";
 import { promiseOf, workOf } from "../load/promises.ts";
 import { afterTimeLimit, orderlyEndMs, Timers } from "../load/timers.ts";
-import { type Ability, type Machine, whyNot } from "../machine/abilities.ts";
+import type { Ability, Machine } from "../machine/abilities.ts";
 import type { Cluster } from "../members/cluster.ts";
 import type { SettingNote } from "../members/cluster-options.ts";
 import { observeAlarms } from "../observe/alarm-observer.ts";
@@ -159,6 +161,7 @@ class DrillWorld {
   readonly #impact: ImpactMeter | undefined;
   #operator: EtcdOperator | undefined;
   #lostDisks: LostDisks | undefined;
+  #guard: GuardedRestore | undefined;
   #beside: BesideLoad | undefined;
   #roles: RoleObserver | undefined;
   /** On the clock of the lost time. */
@@ -177,11 +180,8 @@ class DrillWorld {
     const server = this.#server();
     this.run = new Run(options.plan, server, {
       ...{ nowMs: this.#nowMs, later: this.#timers.later, launch: background.launch, broken: this.#broken },
-      ...{
-        sink: options.sink,
-        logs: this.#logs && this.#lines,
-        whyNoPowerLoss: whyNot(options.capabilities.powerLoss),
-      },
+      sink: options.sink,
+      logs: this.#logs && this.#lines,
       offers: lacksInRealTime,
       inspect: (work) => work,
       signs: () => workOf(async () => target.processes?.signs()),
@@ -196,7 +196,6 @@ class DrillWorld {
         ...target,
         ...metered,
         slowness: target.foreign?.machines.cycle?.slowness,
-        hasProcedure: target.foreign?.machines.cycle?.procedure !== undefined,
         observed: target.foreign?.observed,
         zeroMs: this.#zeroMs,
       });
@@ -257,7 +256,7 @@ class DrillWorld {
     const hasSurvived = ({ fault, result }: Outcome): boolean =>
       result.wasIgnored === true && fault.fault !== "pause" && result.members.includes(name);
     const isExcused = end.reason !== "killed" && run.log.outcomes.some(hasSurvived);
-    run.ended(name, isExcused ? { ...end, reason: "ownFailure" } : end);
+    run.ended(name, isExcused ? { ...end, reason: "ownFailure" } : (this.#guard?.excused(name, end) ?? end));
     this.#roles?.note(name, "down");
     const voters = cluster.names.filter((_name, member) => cluster.servesClients(member));
     const crashed = voters.filter((voter) => run.staysDown(voter));
@@ -304,12 +303,15 @@ class DrillWorld {
     const result = run.result({
       ofHistory: (revise?.(planned) ?? planned).filter((check) => excess === undefined || precedesExcess(check)),
       ofWorld: excess === undefined ? [...(impact?.checks ?? []), ...incomplete] : resultsOfExcess(excess),
-      untested: processes?.setup.output === undefined ? untested : gapsInRealTime,
+      untested: [
+        ...(processes?.setup.output === undefined ? untested : gapsInRealTime),
+        ...(this.#guard?.untested ?? []),
+      ],
       installedSnapshots: logs?.snapshots,
       revise: (all) => {
         const promised = target.facilities.includes("ownMember")
           ? all
-          : withoutUnpromised(all, history, foreign !== undefined);
+          : withoutUnpromised(all, history, foreign !== undefined || this.#guard?.isGuarded);
         const withSpace = excuseFullDisk(promised, { members: logs?.withoutSpace ?? [], needs: needsOf(options) });
         const { samples } = this.#observed.lostTime;
         const excused = excuseMissedLimits(withSpace, {
@@ -359,11 +361,14 @@ class DrillWorld {
     const { cluster, processes, foreign } = this.#target;
     if (foreign !== undefined) return foreign.machines;
     assert(processes !== undefined, "a target has processes or foreign nodes");
-    const machines = localMachines(this.#options.capabilities, {
+    const isStock = cluster.clients.length > 0 && !this.#options.target.facilities.includes("ownMember");
+    if (isStock) this.#guard = new GuardedRestore({ cluster, processes }, run.recorder.history);
+    const context: FaultContext = {
       ...{ cluster, processes, background: this.#background, record: run.log.record, makeFault: this.#makeFault },
       nowMs: this.#nowMs,
       notice: (moment, member) => run.table.notice(moment, { member }),
-    });
+    };
+    const machines = localMachines(this.#options.capabilities, context, this.#guard);
     this.#operator = machines.operator;
     this.#lostDisks = machines.lostDisks;
     return machines;

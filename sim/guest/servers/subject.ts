@@ -7,6 +7,7 @@ import type { Variables } from "../../../scenarios/history/tested.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 import type { WorldProfile } from "../../../scenarios/plan/profile.ts";
 import type { Scenario } from "../../../scenarios/plan/scenario.ts";
+import type { NamedFaults } from "../../../scenarios/server/fit-plan.ts";
 import type { Trial } from "../../../scenarios/store/trial.ts";
 import type { GuestWorld, WorldOptions } from "../world/world.ts";
 
@@ -24,10 +25,10 @@ export interface GuestSubject {
   readonly trial?: () => Trial;
   /** Those that run if the user names none. */
   scenarios(): readonly Scenario[];
-  /** The plan that a seed generates. @throws BuildError */
-  planOf(scenario: Scenario, seed: number): Plan;
+  /** The plan that a seed generates. @param named for a built-in scenario that a user has named @throws BuildError */
+  planOf(scenario: Scenario, seed: number, named?: NamedFaults): Plan;
   /** Adds the server and its machines to a plan that was generated for `profile`. @throws BuildError */
-  complete(generated: Plan): Plan;
+  complete(generated: Plan, named?: NamedFaults): Plan;
   /** Returns the plan of another target for this one. @throws BuildError */
   adopt(plan: Plan): Plan;
   /** Runs the plan, and calls `look` before the nodes are ended. */

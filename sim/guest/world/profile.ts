@@ -44,14 +44,17 @@ export const ownMemberProfile: WorldProfile = {
   abilities: new Set([...etcdProfile.abilities, "ownMember", "oldDisk", "logDamage"]),
 };
 
-/** Returns undefined if this world can make the fault. */
-export function whyNotSimulated(fault: Fault, isOwnMember = false): string | undefined {
-  const profile = isOwnMember ? ownMemberProfile : etcdProfile;
+/** Returns undefined if etcd's members, or Faultline's, can have the fault. */
+export const whyNotSimulated = (fault: Fault, isOwnMember = false): string | undefined =>
+  whyNotInProfile(fault, isOwnMember ? ownMemberProfile : etcdProfile);
+
+export function whyNotInProfile(fault: Fault, profile: WorldProfile): string | undefined {
   const lacking = allAbilitiesOf(fault).find((ability) => !profile.abilities.has(ability));
-  if (lacking === "oldDisk") return "etcd does not promise to survive an old or empty disk";
+  if (lacking === "oldDisk")
+    return "only Faultline's member promises to survive an old or empty disk; a drill gives one to etcd too";
   return lacking && `simulated machines lack the ability "${abilities[lacking].title}"`;
 }
 
-/** Returns undefined if the scenario runs. Some of its faults may still be skipped. */
+/** Returns undefined if the scenario runs. The target may still lack one of its faults. */
 export const whyNotOnGuests = ({ worlds, worldsWhy }: Scenario): string | undefined =>
   worlds.includes("real") ? undefined : (worldsWhy ?? "it needs Faultline's own core");

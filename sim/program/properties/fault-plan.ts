@@ -94,6 +94,7 @@ export function faultPlan(options: FaultPlanOptions = {}): PortableArbitrary<Pro
     return markGenerated(
       faults.sort((a, b) => a.atMs - b.atMs),
       members,
+      options.kinds !== undefined,
     );
   };
   // One more random value would change the plans that users repeat by their seeds and paths.

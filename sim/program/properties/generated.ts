@@ -3,10 +3,14 @@
  * bundles, so the mark is a registered symbol.
  */
 const mark = Symbol.for("faultline.generatedPlan");
+const namedMark = Symbol.for("faultline.namedKinds");
 
 /** The plan still equals a plain list of its faults. @param members the size of its cluster */
-export const markGenerated = <Plan extends object>(plan: Plan, members?: number): Plan =>
-  Object.defineProperty(plan, mark, { value: members });
+export const markGenerated = <Plan extends object>(plan: Plan, members?: number, hasNamedKinds = false): Plan =>
+  Object.defineProperties(plan, { [mark]: { value: members }, [namedMark]: { value: hasNamedKinds } });
+
+/** Whether the user has given `faultPlan` the kinds of these faults. */
+export const hasNamedKinds = (faults: unknown): boolean => Object(faults)[namedMark] === true;
 
 /** Whether this value of the option `faults` comes from `faultPlan`. */
 export const isGenerated = (faults: unknown): boolean => Array.isArray(faults) && mark in faults;

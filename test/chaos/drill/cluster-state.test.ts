@@ -1,13 +1,15 @@
 /*
  * The comparison of an operator's cluster with its start, and the account of a cluster that has lost its data.
  */
+import { join } from "node:path";
 import { expect, test } from "vitest";
-import { AddressLog, nodeOf } from "../../../chaos/drill/targets/nodes/cluster-state/addresses.ts";
+import { addressesOf } from "../../../chaos/drill/targets/nodes/cluster-state/addresses.ts";
 import { awaitedIn, compareWithStart } from "../../../chaos/drill/targets/nodes/cluster-state/comparison.ts";
 import { works } from "../../../chaos/drill/targets/nodes/cluster-state/peer-evidence.ts";
 import type { End, Failure, Place, Serving } from "../../../chaos/drill/targets/nodes/cluster-state/survey.ts";
+import { readNodesFile } from "../../../chaos/drill/targets/nodes/file/nodes-file.ts";
 import { KeyScope } from "../../../chaos/drill/targets/nodes/keys/key-scope.ts";
-import { sampleOf } from "../../../chaos/drill/targets/nodes/procedure/voter-log.ts";
+import { voterOf } from "../../../chaos/drill/targets/nodes/procedure/voter-log.ts";
 import { clusterIdOf, type MemberRecord, memberIdOf, revisionOf, termOf } from "../../../core/index.ts";
 import { harmOfRule } from "../../../reports/explain/rule-names.ts";
 import { checkHistory } from "../../../reports/files/history/check-history.ts";
@@ -15,6 +17,7 @@ import { resultOf, violationBy } from "../../../scenarios/check/verdict.ts";
 import { findingsOf } from "../../../scenarios/findings/causes.ts";
 import type { HistoryEvent } from "../../../scenarios/history/history.ts";
 import { kv, Recorder } from "../../check/history-kit.ts";
+import { temporaryFolder } from "../../kit/temporary-folder.ts";
 
 const memberOf = (id: number, rest: Partial<MemberRecord> = {}): MemberRecord => ({
   ...{ memberId: memberIdOf(BigInt(id)), name: `n${id}`, isLearner: false },
@@ -32,7 +35,7 @@ const servingOf = (
   answer: { clusterId: clusterIdOf(7n), memberId, revision: 1, hasMark: true, version: "3.7.5", members, ...rest },
 });
 const start = three.map((it) => servingOf(it, three));
-const addresses = new AddressLog(start).ofStart;
+const addresses = start.flatMap(addressesOf);
 const silence: Failure = { reason: "no answer", isOfUser: false };
 const denial: Failure = { reason: "etcdserver: permission denied", isOfUser: true };
 const failing = (name: string, answer = silence): Place => ({ name, endpoint: name, answer });
@@ -92,33 +95,19 @@ test.each<readonly [string, End]>([
 
 const renamed = { ...m3, clientUrls: ["http://third.example:2379"] };
 
-test("a new client URL belongs to a node from its first answer there, and until its last if the member has moved", () => {
-  const log = new AddressLog(start);
-  const nodesAt = () => [5, 10, 20, 25].map((atMs) => nodeOf(log.at(atMs), renamed));
-  for (const atMs of [10, 20]) log.noteAnswer("n3", { memberId: m3.memberId, members: [m1, m2, renamed] }, atMs);
-  expect(nodesAt()).toEqual([undefined, "n3", "n3", "n3"]);
-  log.noteMoved([m3.memberId]);
-  expect(nodesAt()).toEqual([undefined, "n3", "n3", undefined]);
+test.each<[string, MemberRecord, readonly string[]]>([
+  ["at its node, if it has the URL of the start", m3, ["n3"]],
+  ["at the node whose URL it has taken over", { ...m4, clientUrls: m3.clientUrls }, ["n3"]],
+  ["at its advertised URL, if it is new", m4, ["4 http://n4:2379"]],
+  ["at a new URL, and where it has answered last", renamed, ["n3", "3 http://third.example:2379"]],
+  ["at no local address of another host", { ...m4, clientUrls: ["http://localhost:2379"] }, ["4 "]],
+  ["nowhere before its start", unstarted, []],
+])("a voter is watched %s", (_, member, places) => {
+  const nodes = three.map(({ clientUrls: [endpoint] }) => ({ endpoint }));
+  const file = readNodesFile(join(temporaryFolder({ "nodes.json": JSON.stringify({ nodes }) }), "nodes.json"));
+  const voter = voterOf(member, { file, addresses, lastAddresses: addresses }, (id, urls) => `${id} ${urls}`);
+  expect(voter.places).toEqual(places);
 });
-
-test.for([m3, renamed])("a member may be at a node between two of its answers there ($clientUrls)", (returned) => {
-  const log = new AddressLog(start);
-  log.noteAnswer("n3", { memberId: m3.memberId, members: [returned] }, 10);
-  log.noteAnswer("n2", { memberId: m4.memberId, members: [m4] }, 10);
-  expect([m3, m4].map(({ memberId }) => log.nodeAround(5, memberId))).toEqual(["n3", undefined]);
-  expect(log.nodeAround(15, m3.memberId)).toBeUndefined();
-});
-
-test.for([m3, renamed])(
-  "a voter with an unknown URL is a possible node if it answers there later ($clientUrls)",
-  (returned) => {
-    const log = new AddressLog(start);
-    const sample = () => sampleOf({ atMs: 5, members: [m1, m2, renamed] }, log);
-    expect(sample()).toMatchObject({ count: 3, nodes: ["n1", "n2"], possibleNodes: [] });
-    log.noteAnswer("n3", { memberId: m3.memberId, members: [returned] }, 10);
-    expect(sample()).toMatchObject({ count: 3, nodes: ["n1", "n2"], possibleNodes: ["n3"] });
-  },
-);
 
 test("a silent member with a new client URL is down only if its node has shown that URL", () => {
   const members = [m1, m2, renamed];
@@ -127,9 +116,9 @@ test("a silent member with a new client URL is down only if its node has shown t
     absences: [],
     doubts: [expect.stringContaining("the voter n3")],
   });
-  const log = new AddressLog(start);
-  log.noteAnswer("n3", { memberId: m3.memberId, members }, 0);
-  expect(compareWithStart(start, { ...end, addresses: log.at(1) })).toMatchObject({
+  const shown = { ...end, addresses: [...addresses, ...addressesOf(servingOf(m3, members))] };
+  expect(compareWithStart(start, { ...shown, working: [m3.memberId] })).toMatchObject({ absences: [], doubts: [] });
+  expect(compareWithStart(start, shown)).toMatchObject({
     absences: [{ rule: "node-stays-away", member: "n3" }],
     doubts: [],
     notes: [],

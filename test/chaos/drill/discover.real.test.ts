@@ -106,7 +106,6 @@ test("the file has the current voters, the unit and the settings of its environm
     "data-dir": "/var/lib/etcd",
     "peer-ports": [2380, 2390],
     "election-timeout": 1_000,
-    "keep-quorum": true,
     allow: ["lostDisk"],
   });
   expect(stdout).toMatch(/1 learner.*needs no user.*remove lostDisk/s);

@@ -199,16 +199,12 @@ describe.skipIf(whyNoNamespaces !== undefined)(`with --network netns ${whyNoName
     nothingIsLeft();
   });
 
-  test("without nft, link faults are skipped with that reason", async () => {
+  test("without nft, a plan with link faults is refused with that reason", async () => {
     const hidden = "for nft in /usr/sbin/nft /sbin/nft; do [ ! -e $nft ] || mount --bind /dev/null $nft; done";
     const plan = patientPlanOf({ voters: 1, faults: [now.isolate("n1")], safetyMs: 100 });
-    const { stderr, faults } = await withNamespaces("faultline", (command) => inside(hidden, command))(plan);
-    expect(stderr).toContain("--network netns: kill, pause, clogLinks,");
-    expect(faults[0]).toMatchObject({
-      fault: "isolate",
-      result: "skipped",
-      detail: "nft is not installed",
-    });
+    await expect(withNamespaces("faultline", (command) => inside(hidden, command))(plan)).rejects.toThrow(
+      /--network netns: kill, pause, clogLinks,.*cannot have its fault isolate: nft is not installed/s,
+    );
   });
 
   test("without namespaces, netns is refused with the reason and auto uses the proxy", async () => {

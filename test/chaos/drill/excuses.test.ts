@@ -8,6 +8,7 @@ import { FaultPoints } from "../../../chaos/member/disk/fault-points.ts";
 import { resultOf, type Violation } from "../../../scenarios/check/verdict.ts";
 import { faultEventOf } from "../../../scenarios/drive/fault-effect.ts";
 import { crashViolation } from "../../../scenarios/drive/logs/crash-log.ts";
+import type { HistoryEvent } from "../../../scenarios/history/history.ts";
 import { Recorder } from "../../check/history-kit.ts";
 import { temporaryFolder } from "../../kit/temporary-folder.ts";
 
@@ -25,6 +26,30 @@ test.each([
   const restore = faultEventOf("restoreDisk", { members: ["a"], detail: "" }, 1_000);
   const { events } = new Recorder().put(1, "k", "v", 2).add(restore).at(2_000).get(2, "k", 2);
   expect(withoutUnpromised([resultOf("any", [violation], 1, "")], events)).toMatchObject([{ verdict }]);
+});
+
+test.each([
+  ["b", true, "violated"],
+  ["a", true, "unknown"],
+  ["b", false, "unknown"],
+])("after a restore of a, a wrong watch at %s (guarded: %s) is %s", (member, isGuarded, verdict) => {
+  const events: HistoryEvent[] = [
+    {
+      type: "watchOpen",
+      watch: 1,
+      client: 1,
+      atMs: 0,
+      member,
+      key: "k",
+      prevKv: false,
+      noPut: false,
+      noDelete: false,
+      progressNotify: false,
+    },
+    faultEventOf("restoreDisk", { members: ["a"], detail: "" }, 1_000),
+  ];
+  const check = resultOf("watch", [{ rule: "watch-gap", text: "wrong", calls: [], watches: [1] }], 1, "");
+  expect(withoutUnpromised([check], events, isGuarded)).toMatchObject([{ verdict }]);
 });
 
 test("a full disk of this machine explains only the crash of a member that met it, also beside failing syncs", () => {

@@ -181,3 +181,15 @@ describe("the check shutdowns", () => {
     expect(checks.find(({ name }) => name === "shutdowns")?.violations).toMatchObject([{ rule }]);
   });
 });
+
+test.skipIf(whyNoStockEtcd)("etcd's panic on a stale snapshot holds, as it does on an operator's nodes", async () => {
+  const run = await scriptedDrill(patientPlanOf({ config: { electionTicks: 50 } }), etcdTarget(), async (stage) => {
+    const follower = await stage.follower();
+    await stage.make(now.copyDisk(follower, "old"));
+    await stage.written(20);
+    await stage.make(now.restoreDisk("old"), now.restart(follower));
+  });
+  expect(hasCrashed(run)).toBe(true);
+  expect(failedChecks(run)).toEqual([]);
+  expect(run.untested).toContainEqual(expect.objectContaining({ reason: expect.stringContaining("move-leader") }));
+});

@@ -59,6 +59,7 @@ async function startNodes() {
 }
 
 const check = (name: string, verdict: string) => expect.objectContaining({ name, verdict });
+const anyFault = { "keep-quorum": false };
 const allServe = { nodes: names.map(() => ({ serves: true })), commands: [] };
 
 describe("three nodes of stock etcd", () => {
@@ -116,15 +117,19 @@ describe("three nodes of stock etcd", () => {
 
   test("lost writes are a violation although a node stays down", async () => {
     const losing = { start: `[ {container} != n3 ] || exit 127; rm -r {container}; ${start}` };
-    const { code, stderr, run } = await (await startNodes())([at(3_000).killAll(), at(3_100).restart("all")], losing)
-      .ended;
+    const { code, stderr, run } = await (await startNodes())(
+      [at(3_000).killAll(), at(3_100).restart("all")],
+      losing,
+      anyFault,
+    ).ended;
     expect(run.checks, stderr).toContainEqual(check("linearizable", "violated"));
     expect(stderr).toMatch(/node +n3 .* does not serve; not repaired: kill\nmust run sh -c .*n3\.sh/);
     expect(code).toBe(1);
   });
 
   test("the history is judged although no node returns", async () => {
-    const { code, stderr, run } = await (await startNodes())([at(3_000).killAll()], { start: "exit 127" }).ended;
+    const { code, stderr, run } = await (await startNodes())([at(3_000).killAll()], { start: "exit 127" }, anyFault)
+      .ended;
     expect(run.checks, stderr).toEqual(
       expect.arrayContaining([check("linearizable", "holds"), check("cluster-health", "unknown")]),
     );

@@ -165,7 +165,8 @@ test("a kill that also reaches another node ends the faults, and leaves that nod
 });
 
 test("a node that cannot reach its leader in one direction need not serve", async () => {
-  const { make, sent } = await nodesWith({ cut: "touch {peer}.sick", heal: "rm -f {peer}.sick" });
+  const commands = { cut: "touch {peer}.sick", heal: "rm -f {peer}.sick" };
+  const { make, sent } = await nodesWith(commands, () => ({ "keep-quorum": false }));
   await make(now.cutOneWay({ from: "n3", to: "n1" }), now.kill("n2"));
   expect(sent()).toEqual(["cut n1", "kill n2"]);
 });

@@ -117,6 +117,12 @@ test.each<[string, Case]>([
   expect(await observe(given)).toEqual({ problems: [problem], notes: [], hit: ["n3"] });
 });
 
+test("a restart in a run without faults is unexplained too", async () => {
+  const { problems, hit } = await observe({ answers: refuses(3_000), hasFault: false });
+  expect(problems).toEqual([expect.stringMatching(/^n3 refuses its connections, .* your own restart after --$/)]);
+  expect(hit).toEqual(["n3"]);
+});
+
 test("a node that stalls after its return from a fault is not called untouched", async () => {
   const answers: Behaviour = (nowMs) => (nowMs < 6_000 ? stalls(3_000)(nowMs) : Infinity);
   const remedy = "read its log, and check the load of its machine and the later repairs";
@@ -130,7 +136,6 @@ test("a node that stalls after its return from a fault is not called untouched",
 
 test.each<[string, Case]>([
   ["a stall within two long election timeouts", { answers: stalls(5_000), failoverMs: 3_000 }],
-  ["a restart in a run without faults", { answers: refuses(3_000), hasFault: false }],
   ["a lost read index beside short elections", { serves: stalls(7_000), failoverMs: 500 }],
   ["a series of elections", { serves: stalls(7_000), terms: [3, 1, 3] }],
 ])("%s gets only a note", async (_, given) => {

@@ -7,7 +7,7 @@ import { run as drillCommand } from "../../../chaos/drill/commands/drill-command
 import { commandLinesOf } from "../../../chaos/drill/targets/nodes/dry-run.ts";
 import { commandWarningsOf } from "../../../chaos/drill/targets/nodes/file/command-warnings.ts";
 import { planOnNodes, whyNotOnNodes } from "../../../chaos/drill/targets/nodes/file/node-plan.ts";
-import { readNodesFile } from "../../../chaos/drill/targets/nodes/file/nodes-file.ts";
+import { type NodesFile, readNodesFile } from "../../../chaos/drill/targets/nodes/file/nodes-file.ts";
 import { quorumProblemOf } from "../../../chaos/drill/targets/nodes/file/quorum.ts";
 import { KeyScope } from "../../../chaos/drill/targets/nodes/keys/key-scope.ts";
 import type { PlannedFault } from "../../../scenarios/plan/faults.ts";
@@ -100,7 +100,7 @@ test.each([
 
 test.each<[boolean, PlannedFault[]]>([
   [false, [now.kill("leader"), now.restart("leader"), now.kill("leader")]],
-  [false, [now.kill("n1"), now.isolate("n1"), now.wipeDisk("n2"), now.healAll(), now.pause("n2")]],
+  [false, [now.kill("n1"), now.isolate("n1"), now.healAll(), now.pause("n2")]],
   [false, [now.copyDisk("n1", "a"), now.kill("n2"), now.restart("all"), now.restoreDisk("a")]],
   [false, [now.partition(["n1"], ["n2", "n3"]), now.slowLinks("all", { delayMs: 50, bytesPerSecond: 0 })]],
   [true, [now.kill("leader"), now.kill("leader")]],
@@ -114,10 +114,18 @@ test.each<[boolean, PlannedFault[]]>([
   [true, [now.kill("n1"), now.partition(["leader", "follower"])]],
   [true, [now.slowLinks("all", { delayMs: 900, bytesPerSecond: 0 })]],
   [true, [now.killAll()]],
-])("keep-quorum refuses: %s for %j", (isRefused, faults) => {
-  const file = threeNodes({ ...preset, allow: ["lostDisk"], "keep-quorum": true });
+])("by default, a drill refuses to take the quorum: %s for %j", (isRefused, faults) => {
+  const file = threeNodes({ ...preset, allow: ["lostDisk"] });
   const advice = expect.stringMatching(/more voters than .*, add them; otherwise .*keep-quorum: false/);
   expect(quorumProblemOf(file, { scenario: "mine", seed: 1, faults })).toEqual(isRefused ? advice : undefined);
+});
+
+test("a sole voter, and a file with keep-quorum: false, may lose the quorum", () => {
+  const problemOn = (file: NodesFile) => quorumProblemOf(file, { scenario: "mine", seed: 1, faults: [now.killAll()] });
+  const sole = { ...preset, nodes: [{ endpoint: "a.invalid:2379", ssh: "a.invalid" }] };
+  expect(problemOn(threeNodes({ ...preset, "keep-quorum": false }))).toBeUndefined();
+  expect(problemOn(threeNodes(sole))).toBeUndefined();
+  expect(problemOn(threeNodes({ ...sole, "keep-quorum": true }))).toContain("could take the quorum");
 });
 
 test("a dry run lists the cuts of a partition with roles for each node", () => {
@@ -126,14 +134,11 @@ test("a dry run lists the cuts of a partition with roles for each node", () => {
   expect(text).toMatch(/partition.*"leader","follower".* runs cut/);
 });
 
-test("a dry run names the nodes of each command, and the faults that are skipped", () => {
+test("a dry run names the nodes of each command", () => {
   const file = threeNodes({ ...preset, commands: { pause: { local: "freeze" }, resume: { local: "thaw" } } });
-  const text = commandLinesOf(file, [
-    drillPlanOf([now.kill("n2"), now.pause("leader"), now.clockJump("n1", 5)], 1),
-  ]).join("\n");
+  const text = commandLinesOf(file, [drillPlanOf([now.kill("n2"), now.pause("leader")], 1)]).join("\n");
   expect(text).toContain("kill, on n2 (admin@b.invalid, sudo):\n    systemctl kill --signal=KILL etcd");
   expect(text).toMatch(/^pause, on n1 \(from this machine\), n2 .*, n3 .*:\n {4}freeze$/m);
-  expect(text).toContain("skipped: add clockAhead to allow");
   expect(text).not.toContain("nft");
 });
 

@@ -2,8 +2,21 @@
  * The values of `--target`.
  */
 
-import { expect, test } from "vitest";
+import { chmodSync } from "node:fs";
+import { delimiter, join } from "node:path";
+import { expect, onTestFinished, test, vi } from "vitest";
+import { findEtcd } from "../../../chaos/cluster/stock-etcd.ts";
 import { parseTarget } from "../../../chaos/drill/targets/parse-target.ts";
+import { temporaryFolder } from "../../kit/temporary-folder.ts";
+
+test("the target etcd is the first one in PATH", () => {
+  const folder = temporaryFolder({ etcd: "" });
+  chmodSync(join(folder, "etcd"), 0o755);
+  onTestFinished(() => void vi.unstubAllEnvs());
+  vi.stubEnv("FAULTLINE_ETCD", undefined);
+  vi.stubEnv("PATH", `${folder}${delimiter}/usr/bin`);
+  expect(findEtcd()).toBe(join(folder, "etcd"));
+});
 
 test("a drill can use TLS on every port, except with a running cluster", () => {
   expect(parseTarget("faultline", { tls: true })).toHaveProperty("name", "faultline-tls");

@@ -60,8 +60,7 @@ test.skipIf(whyNoStockEtcd !== undefined)(
     const [name = ""] = readdirSync(join(directory, "known"));
     expect(readdirSync(join(directory, "known", name))).toEqual(["cause.json", "plan.json"]);
 
-    // `--known` is the earlier name of the flag.
-    const second = await faultline(`${search} --target etcd --known known --shard 1/1 --json`);
+    const second = await faultline(`${search} --target etcd --excuse known --shard 1/1 --json`);
     const { causes }: SearchSummary = JSON.parse(second.stdout);
     expect(causes).toMatchObject([{ isKnown: true, rule: "watch-progress-early", run: "out/future-1-etcd-2" }]);
     expect(second.code).toBe(0);
@@ -156,11 +155,11 @@ test("the plans of a program and of a small scope are refused", async () => {
   });
 });
 
-test("a damaged plan below --known is refused before the first run", async () => {
+test("a damaged plan below --excuse is refused before the first run", async () => {
   writeScenario();
   mkdirSync(join(directory, "known", "old"), { recursive: true });
   writeFileSync(join(directory, "known", "old", "plan.json"), "<<<<<<< HEAD\n");
-  const { code, stderr } = await faultline(`${search} --known known`);
+  const { code, stderr } = await faultline(`${search} --excuse known`);
   expect([code, stderr]).toEqual([2, expect.stringMatching(/^faultline: known\/old\/plan\.json: /m)]);
 });
 

@@ -17,6 +17,7 @@ const staging = {
   // These would close the input on which the scripts travel.
   "ssh-options": ["-nT", "-o", "StdinNull=yes"],
   allow: ["lostDisk", "powerLoss", "clockAhead", "clockBack"],
+  "keep-quorum": false,
 };
 const hourMs = 3_600_000;
 /** A repair at this time comes after the end of its test. */

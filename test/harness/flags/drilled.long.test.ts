@@ -84,15 +84,7 @@ const dryRun = { flag: "--dry-run", refusedOn: allBut("nodes"), shows: /--seed 7
 
 test("the table has each flag that a target can read", async () => {
   // The campaign reads these without the target.
-  const ofCampaign = [
-    "--keep-going",
-    "--no-keep-going",
-    "--excuse",
-    "--accepted",
-    "--known",
-    "--shrink-s",
-    "--no-shrink",
-  ];
+  const ofCampaign = ["--keep-going", "--no-keep-going", "--excuse", "--accepted", "--shrink-s", "--no-shrink"];
   expect(await unusedFlagsOf(command, [...commandsOf().flat(), probe, dryRun])).toEqual([
     "--target",
     ...ofCampaign,

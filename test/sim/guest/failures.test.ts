@@ -90,7 +90,7 @@ test("a drill gets neither the signals of the terminal nor the summary of the CI
   const path = temporaryFolder({ node: '#!/bin/sh\n[ -z "$GITHUB_STEP_SUMMARY" ] && kill -s KILL -- -$$\n' });
   chmodSync(join(path, "node"), 0o755);
   vi.spyOn(process, "execPath", "get").mockReturnValue(join(path, "node"));
-  expect(await runDrill(["etcd"], { path, signal: new AbortController().signal })).toEqual({
+  expect(await runDrill(["etcd"], { path, planFile: "shrunk.json", signal: new AbortController().signal })).toEqual({
     problem: "it was ended by SIGKILL",
   });
 });

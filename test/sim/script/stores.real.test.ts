@@ -57,6 +57,11 @@ test("a generated crash before all writes, or an excluded fault, is no counterex
   });
 });
 
+test("an excluded fault is refused if the user has written it, or has given its kind to faultPlan", async () => {
+  for (const faults of [[at(5).fillDisk("n1")], markGenerated([at(5).fillDisk("n1")], 2, true)])
+    await expect(runOf("correct", faults)).rejects.toThrow("the store file excludes it");
+});
+
 test("each failed attempt of a property test is printed at once, and keeps its own plan", async () => {
   const written = vi.spyOn(process.stderr, "write").mockReturnValue(true);
   onTestFinished(() => written.mockRestore());

@@ -28,7 +28,7 @@ export function commandLinesOf(given: NodesFile, plans: readonly Plan[]): string
     blocks.set(name + script, block);
   };
   const faults = plans.flatMap((plan) => {
-    const steps = stepsOf(file, plan).filter(({ whyNot }) => whyNot === undefined);
+    const steps = stepsOf(plan);
     return steps.flatMap((step) => possibleFaultsOf(file, step, steps));
   });
   for (const node of file.nodes) {
@@ -48,7 +48,7 @@ export function commandLinesOf(given: NodesFile, plans: readonly Plan[]): string
     ),
     ...(file.steady === undefined ? [] : blockOf("steady, on this machine", [file.steady])),
     ...plans.flatMap((plan) =>
-      blockOf(`${plan.scenario} with --seed ${plan.seed}`, tableLines(stepsOf(file, plan).map(cellsOf), [0])),
+      blockOf(`${plan.scenario} with --seed ${plan.seed}`, tableLines(stepsOf(plan).map(cellsOf), [0])),
     ),
     ...untriedLinesOf(file, plans),
   ];
@@ -56,7 +56,7 @@ export function commandLinesOf(given: NodesFile, plans: readonly Plan[]): string
 
 /** A dry run changes nothing, so it runs no repair. */
 function untriedLinesOf(file: DrilledFile, plans: readonly Plan[]): string[] {
-  const needed = neededDamagesOf(file, plans);
+  const needed = neededDamagesOf(plans);
   const tried = file.nodes.flatMap((node) => triedFaultsOf(file, node, needed)).map(({ damage }) => damage);
   const ofPreset = [...new Set(tried.map((it) => damages[it].repair))].join(", ");
   const own = [...new Set(needed.map((it) => damages[it].repair))]
@@ -76,13 +76,13 @@ const blockOf = (title: string, lines: readonly string[]): string[] => [
   "",
 ];
 
-function cellsOf({ atMs, fault, row, whyNot }: PlannedStep): string[] {
+function cellsOf({ atMs, fault, row }: PlannedStep): string[] {
   const { fault: name, ...fields } = fault;
   const values = Object.values(fields).flatMap((it) => (typeof it === "boolean" ? [] : JSON.stringify(it)));
   const commands = row?.damages.toReversed().join(" and ") || "the due repairs";
   const title = `${"powerLoss" in fault && fault.powerLoss ? "powerLoss" : name}(${values.join(", ")})`;
   const action = `runs ${commands}${name === "copyDisk" ? "; a leader hands over first" : ""}`;
-  return [`${(atMs / 1_000).toFixed(1)} s`, title, whyNot === undefined ? action : `skipped: ${whyNot}`];
+  return [`${(atMs / 1_000).toFixed(1)} s`, title, action];
 }
 
 /** @param steps give each copy its number */

@@ -3,7 +3,6 @@
  */
 
 import type { Request } from "../../../../core/index.ts";
-import type { Machines } from "../../../../scenarios/drive/machines.ts";
 import { compareReleases } from "../../../../scenarios/findings/etcd-bugs.ts";
 import type { Untested } from "../../../../scenarios/findings/untested.ts";
 import type { Tested } from "../../../../scenarios/history/tested.ts";
@@ -11,6 +10,7 @@ import type { Fault } from "../../../../scenarios/plan/faults.ts";
 import type { Plan } from "../../../../scenarios/plan/plan.ts";
 import type { EtcdClient } from "../../../client/client.ts";
 import type { AdminClient } from "../../../cluster/admin-client.ts";
+import { OptionError } from "../../../cluster/cluster-error.ts";
 import { testedByStatus, versionsOf } from "../running.ts";
 import type { NodesFile } from "./file/nodes-file.ts";
 import { LoggedInClient } from "./keys/logged-in-client.ts";
@@ -75,20 +75,15 @@ export class ReleaseLimits {
   get untested(): Untested[] {
     return this.#refusal === undefined ? [] : [{ kind: "setting", name: "transactions", reason: this.#refusal }];
   }
-
-  /** The same machines, which also skip these faults. */
-  appliedTo(machines: Machines): Machines {
-    return { ...machines, whyNot: (fault) => this.whyNotFault(fault) ?? machines.whyNot(fault) };
-  }
 }
 
-/** Warns before the first run, and in a dry run, of the faults that the cluster's release will not get. */
-export async function tellSkippedFaults(file: NodesFile, admin: AdminClient, plans: readonly Plan[]): Promise<void> {
+/** @throws OptionError if the cluster's release cannot have a fault of these plans */
+export async function requireReleaseFor(file: NodesFile, admin: AdminClient, plans: readonly Plan[]): Promise<void> {
   const clients = file.nodes.map(
     ({ endpoint }) => new LoggedInClient(admin.clientOptionsOf(endpoint), file.credentials.user),
   );
   const limits = new ReleaseLimits(await versionsOf(clients));
   for (const client of clients) client.close();
-  const reasons = plans.flatMap(({ faults }) => faults.flatMap(({ fault }) => limits.whyNotFault(fault) ?? []));
-  for (const reason of new Set(reasons)) process.stderr.write(`faultline: a fault will be skipped: ${reason}\n`);
+  const [reason] = plans.flatMap(({ faults }) => faults.flatMap(({ fault }) => limits.whyNotFault(fault) ?? []));
+  if (reason !== undefined) throw new OptionError(reason);
 }

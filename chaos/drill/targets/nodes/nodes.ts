@@ -6,6 +6,7 @@
 import { randomBytes } from "node:crypto";
 import { refusals } from "../../../../core/index.ts";
 import { shellWord } from "../../../../core/text.ts";
+import { doubtOf } from "../../../../scenarios/findings/untested.ts";
 import type { Plan } from "../../../../scenarios/plan/plan.ts";
 import type { ClusterState } from "../../../../scenarios/run.ts";
 import { AdminClient, CallError, type Retrying, within } from "../../../cluster/admin-client.ts";
@@ -25,15 +26,22 @@ import {
 import { NodeControl } from "./control/node-control.ts";
 import { lockEtcd, refuseLocked } from "./drill-lock.ts";
 import { commandLinesOf } from "./dry-run.ts";
-import { ReleaseLimits, tellSkippedFaults, testedOnNodes } from "./etcd-release.ts";
+import { ReleaseLimits, requireReleaseFor, testedOnNodes } from "./etcd-release.ts";
 import type { DrilledFile } from "./file/node-fault.ts";
-import { abilitiesOnNodes, capabilitiesOnNodes, neededDamagesOf, planOnNodes } from "./file/node-plan.ts";
+import {
+  abilitiesOnNodes,
+  capabilitiesOnNodes,
+  neededDamagesOf,
+  planOnNodes,
+  whyNotOnNodes,
+} from "./file/node-plan.ts";
 import type { Node, NodesFile } from "./file/nodes-file.ts";
 import { quorumProblemOf } from "./file/quorum.ts";
 import { KeyScope, keysOfDrills, prefixOf } from "./keys/key-scope.ts";
 import { LoggedInClient } from "./keys/logged-in-client.ts";
 import { OtherWriters, withoutOtherWriters } from "./keys/other-writers.ts";
 import { ScopedClient } from "./keys/scoped-client.ts";
+import { failoverLimitOf } from "./observe/health.ts";
 import type { NodeService } from "./observe/node-service.ts";
 import { askStatus } from "./observe/status-probe.ts";
 import { openNodes } from "./open-nodes.ts";
@@ -50,6 +58,7 @@ export const nodesTarget = (file: NodesFile): Target => ({
   whyNotAll: "name the scenarios for your own nodes, for example leader-killed: some stop every node",
   possibleAbilities: abilitiesOnNodes,
   abilities: async () => capabilitiesOnNodes(file),
+  whyNot: (fault) => whyNotOnNodes(file, fault),
   fit: (plan) => withinQuorum(file, planOnNodes(plan, file)),
   tested: (_members, clients) => testedOnNodes(file, clients),
   commandLines: (plans) => commandLinesOf(file, plans),
@@ -60,11 +69,11 @@ export const nodesTarget = (file: NodesFile): Target => ({
       await refuseLocked(admin, retrying);
       await testStart({ file, admin, mark: keysOfDrills }, retrying.signal);
       await testRole(admin, retrying);
-      await tellSkippedFaults(file, admin, plans);
+      await requireReleaseFor(file, admin, plans);
     }).finally(() => admin.close());
     return [...checked, "each voter serves"].join(", ");
   },
-  tryRepairs: (plans) => tryRepairs(withRunId(file), neededDamagesOf(file, plans)),
+  tryRepairs: (plans) => tryRepairs(withRunId(file), neededDamagesOf(plans)),
   open: (options) => open(withRunId(file), options),
 });
 
@@ -130,17 +139,34 @@ async function open(file: DrilledFile, options: ClusterOptions): Promise<OpenTar
     const close = async (): Promise<Aftermath> => {
       const { cluster: state, untested, revise } = await nodes.close();
       const others = await writers.close();
+      const leftover = await clean(state, admin, scope);
+      const doubts =
+        leftover !== undefined && state.problem === undefined
+          ? [
+              doubtOf(
+                "the drill cannot delete its keys",
+                `${leftover}; read the logs of the nodes, and run the command that is left to you`,
+              ),
+            ]
+          : [];
       return {
-        untested: [...untested, ...limits.untested],
-        cluster: await clean(file, state, admin, scope),
+        untested: [...untested, ...limits.untested, ...doubts],
+        cluster:
+          leftover === undefined
+            ? state
+            : {
+                ...state,
+                notes: [...state.notes, `the drill's keys remain: ${leftover}`],
+                commands: [...state.commands, deletionOf(file, scope)],
+              },
         otherRevisions: others.revisions,
         revise: (checks) => revise(withoutOtherWriters(checks, others)),
       };
     };
     return {
       cluster,
-      foreign: { ...nodes.foreign, machines: limits.appliedTo(nodes.foreign.machines) },
-      failoverLimitMs: file.failoverLimitMs,
+      foreign: nodes.foreign,
+      failoverLimit: failoverLimitOf(file, service),
       close: () => close().finally(release),
     };
   } catch (error) {
@@ -184,15 +210,10 @@ function serviceOf(
   };
 }
 
-/** Deletes the drill's keys and leases at the nodes that serve. If that fails, the state gets a command for the keys. */
-async function clean(file: NodesFile, state: ClusterState, admin: AdminClient, scope: KeyScope): Promise<ClusterState> {
+/** Deletes the drill's keys and leases at the nodes that serve. Returns why some remain. */
+async function clean(state: ClusterState, admin: AdminClient, scope: KeyScope): Promise<string | undefined> {
   const endpoints = state.nodes.flatMap(({ serves, endpoint }) => (serves ? endpoint : []));
-  const left = (reason: string): ClusterState => ({
-    ...state,
-    notes: [...state.notes, `the drill's keys remain: ${reason}`],
-    commands: [...state.commands, deletionOf(file, scope)],
-  });
-  if (endpoints.length === 0) return left("no node serves");
+  if (endpoints.length === 0) return "no node serves";
   try {
     await within({ timeoutMs: cleanWithinMs }, async (signal) => {
       await admin.call({ type: "deleteRange", ...scope.keys, prevKv: false }, { endpoints, signal });
@@ -202,10 +223,10 @@ async function clean(file: NodesFile, state: ClusterState, admin: AdminClient, s
         });
       }
     });
-    return state;
+    return undefined;
   } catch (error) {
     if (!(error instanceof CallError)) throw error;
-    return left(error.message);
+    return error.message;
   }
 }
 

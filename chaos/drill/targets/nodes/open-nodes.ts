@@ -44,7 +44,12 @@ export async function openNodes(nodes: Nodes, options: ClusterOptions): Promise<
       machines: nodeMachines(nodes, cycle),
       hasLogs: processes.hasLogs,
       endOf: (name) => cycle.endOf(name),
-      observed: () => ({ reads: observer.reads, faults: lengths.observed, hitMs: Math.min(...health.hitMs.values()) }),
+      observed: () => ({
+        reads: observer.reads,
+        faults: lengths.observed,
+        excused: health.excused,
+        hitMs: Math.min(...health.hitMs.values()),
+      }),
       restored: () => (recovery.restored === undefined ? [] : [recovery.restored.node.name]),
     },
     async close() {

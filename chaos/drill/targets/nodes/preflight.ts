@@ -9,21 +9,17 @@ import { sudoRemedyOf } from "../../../cluster/ssh/connection.ts";
 import { CommandError, commandOn, runCommand } from "./control/node-commands.ts";
 import { commandWarningsOf } from "./file/command-warnings.ts";
 import type { Damage } from "./file/damages.ts";
-import { neededDamagesOf, stepsOf } from "./file/node-plan.ts";
+import { neededDamagesOf } from "./file/node-plan.ts";
 import type { Node, NodesFile } from "./file/nodes-file.ts";
 import { problemOfSteady } from "./observe/steady.ts";
 import { notesIn } from "./preset/links.ts";
 import { preflightScript } from "./preset/preset.ts";
 
-/** Also names the faults that will be skipped. @returns what it has checked @throws ClusterError with a line for each node */
+/** @returns what it has checked @throws ClusterError with a line for each node */
 export async function checkNodes(file: NodesFile, plans: readonly Plan[]): Promise<string[]> {
-  const steps = plans.flatMap((plan) => stepsOf(file, plan));
-  const skips = steps.flatMap(({ fault, whyNot }) =>
-    whyNot ? `warning  ${fault.fault} will be skipped: ${whyNot}\n` : [],
-  );
-  const needed = neededDamagesOf(file, plans);
+  const needed = neededDamagesOf(plans);
   const warnings = plans.length === 0 ? [] : commandWarningsOf(file).map((text) => `warning  ${text}\n`);
-  process.stderr.write([...new Set(skips), ...warnings].join(""));
+  process.stderr.write(warnings.join(""));
   const remote = file.nodes.filter(({ ssh }) => ssh !== undefined);
   if (remote.length > 0 && programNamed("ssh") === undefined)
     throw new ClusterError("ssh is not installed; install openssh-client");

@@ -19,6 +19,7 @@ import { lockOnThisMachine } from "./drill-lock.ts";
 import type { DrilledFile } from "./file/node-fault.ts";
 import { addressOf, type NodesFile } from "./file/nodes-file.ts";
 import { nodesTarget, withinQuorum, withRunId } from "./nodes.ts";
+import { failoverLimitOf } from "./observe/health.ts";
 import type { NodeService } from "./observe/node-service.ts";
 import { openNodes } from "./open-nodes.ts";
 import { checkNodes } from "./preflight.ts";
@@ -81,7 +82,8 @@ async function open(
     const late = await cluster.untilReady();
     if (late !== undefined)
       throw new ClusterError(`${late.problem}; a drill begins only when each node of ${file.path} serves`);
-    const nodes = await openNodes({ file, control, service: serviceOf(file, cluster) }, options);
+    const service = serviceOf(file, cluster);
+    const nodes = await openNodes({ file, control, service }, options);
     cluster.stateOf = nodes.stateOf;
     const close = async (): Promise<Aftermath> => {
       const { cluster: state, ...found } = await nodes.close();
@@ -96,7 +98,7 @@ async function open(
     return {
       cluster,
       foreign: nodes.foreign,
-      failoverLimitMs: file.failoverLimitMs,
+      failoverLimit: failoverLimitOf(file, service),
       close: () => close().finally(release),
     };
   } catch (error) {

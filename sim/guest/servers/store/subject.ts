@@ -5,7 +5,7 @@
 import { newestMachine } from "../../../../scenarios/plan/machine-version.ts";
 import type { Plan, PlannedStore } from "../../../../scenarios/plan/plan.ts";
 import type { WorldProfile } from "../../../../scenarios/plan/profile.ts";
-import { fitPlan } from "../../../../scenarios/server/fit-plan.ts";
+import { fitPlan, type NamedFaults } from "../../../../scenarios/server/fit-plan.ts";
 import { withBaseline } from "../../../../scenarios/store/baseline.ts";
 import { checksOfStates, type StoreFacts } from "../../../../scenarios/store/facts.ts";
 import { withoutStalls } from "../../../../scenarios/store/node-script.ts";
@@ -49,8 +49,8 @@ export function storeSubject(store: PlannedStore, builds: readonly Build[]): Omi
     const members = plan.members.map((member) => member.name);
     return { machine: newestMachine, ...plan, store, builds: builds.map((build) => ({ ...build, members })) };
   };
-  const adopt = (plan: Plan): Plan => {
-    const fitted = fitPlan(plan, storeFitting(stored.target, facts, randomOf, profile.pace));
+  const adopt = (plan: Plan, named?: NamedFaults): Plan => {
+    const fitted = fitPlan(plan, storeFitting(stored.target, facts, randomOf, profile.pace), named);
     if ("problem" in fitted) throw new BuildError(fitted.problem);
     return withTarget(fitted);
   };

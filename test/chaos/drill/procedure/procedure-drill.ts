@@ -61,7 +61,8 @@ export async function drill(script: string, settings: object = {}, { writes = 0 
       nodes,
       systemd: "etcd",
       "ssh-options": ["-o", "ProxyCommand=touch logged-in"],
-      "failover-limit": 15_000,
+      // On a busy machine, the drill cannot see the order of restarts. Only long tests take the default.
+      "keep-quorum": false,
       ...settings,
     }),
   };

@@ -82,8 +82,7 @@ test("a script that stops two of three members violates only failover-limit, and
 
 test("restarts during a stall of the drill are unknown under keep-quorum, with that cause", async () => {
   const script = `trap 'kill -CONT $PPID' EXIT; kill -STOP $PPID; ${rollingRestart}`;
-  const { stderr, run, failed } = await (await drill(script, { "keep-quorum": true, "failover-limit": undefined }))
-    .ended;
+  const { stderr, run, failed } = await (await drill(script, { "keep-quorum": true })).ended;
   expect({ verdict: run.verdict, failed }, stderr).toEqual({ verdict: "unknown", failed: ["procedure unknown"] });
   expect(stderr).toContain(
     "the drill could not see whether half of the voters were away at the same time (n1, n2, n3;",
@@ -92,9 +91,8 @@ test("restarts during a stall of the drill are unknown under keep-quorum, with t
 
 test("--force-new-cluster on one member loses the writes that the others have acknowledged without it", async () => {
   const script = `node stop n1; node wait n2; sleep 2; node start n1 --force-new-cluster; node wait n1`;
-  const settings = { "command-timeout": 3, "failover-limit": undefined };
+  const settings = { "command-timeout": 3 };
   const { code, stderr, failed } = await (await drill(script, settings)).ended;
-  expect(stderr).toContain("nodes.json has no failover-limit");
   expect(failed, stderr).toEqual(expect.arrayContaining(["linearizable violated", "durable violated"]));
   expect(stderr).toMatch(/^lost +at least \d+ acknowledged write/m);
   expect(code).toBe(1);

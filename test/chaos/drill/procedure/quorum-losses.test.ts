@@ -4,6 +4,7 @@
 import { expect, test } from "vitest";
 import { Track } from "../../../../chaos/drill/targets/nodes/observe/track.ts";
 import {
+  type Absences,
   quorumLossesOf,
   unprovenTexts,
   type Voters,
@@ -13,7 +14,9 @@ import type { Attempt } from "../../../../scenarios/impact/attempts.ts";
 type Period = readonly [fromMs: number, toMs: number];
 
 const names = ["n1", "n2", "n3"];
-const all: Voters = { atMs: 0, count: 3, nodes: names, possibleNodes: [], unstarted: [] };
+const voterOf = (name: string, places = [name]) => ({ name, places });
+const votersOf = (some: readonly string[], atMs = 0): Voters => ({ atMs, voters: some.map((name) => voterOf(name)) });
+const all = votersOf(names);
 
 function trackOf(period: Period | undefined): Track {
   const track = new Track();
@@ -30,6 +33,8 @@ interface Setting {
   readonly proven?: readonly Period[];
   readonly possible?: readonly Period[];
   readonly deniedMs?: readonly number[];
+  /** When the voter m4 is away at its advertised URL. Absent: it has never answered there. */
+  readonly m4?: readonly Period[];
 }
 
 const period = { fromMs: 0, toMs: 60_000 };
@@ -51,13 +56,15 @@ function nodeOf(name: string, down: Period | undefined, proven: Period | undefin
 function findIn(
   down: readonly Period[],
   halt?: Period,
-  { voters = [all], proven = down, possible = [], deniedMs = [] }: Setting = {},
+  { voters = [all], proven = down, possible = [], deniedMs = [], m4 }: Setting = {},
 ) {
   const nodes = names.map((name, at) => nodeOf(name, down[at], proven[at], halt, possible[at]));
   const reads = timesIn([0, 60_000]).map(
     (atMs): Attempt => ({ kind: "read", node: "n3", beganMs: atMs, endedMs: atMs, isOk: !isIn(atMs, halt) }),
   );
-  return quorumLossesOf({ nodes, voters, period, electionsMs, calls: { type: "reads", reads, deniedMs } });
+  const absences = new Map<string, Absences>(nodes.map((it) => [it.name, it]));
+  if (m4 !== undefined) absences.set("m4", { proven: m4.flatMap(listOf), possible: [] });
+  return quorumLossesOf({ nodes, absences, voters, period, electionsMs, calls: { type: "reads", reads, deniedMs } });
 }
 
 const lossesOf = (...observed: Parameters<typeof findIn>) => findIn(...observed).losses;
@@ -68,18 +75,22 @@ test("a restart of all members at once is a loss, even if it is short", () => {
   expect(lossesOf([second, second, second], second)).toEqual([{ fromMs: 1_000, toMs: 2_000, silent: names }]);
 });
 
-test("the absence of a node that is only possibly a voter is a doubt", () => {
-  const without = { ...all, nodes: ["n2", "n3"] };
-  const findingsWith = (voters: Voters) => findIn([second, second], second, { voters: [voters] });
-  expect(findingsWith(without)).toMatchObject({ losses: [], unproven: [] });
-  expect(findingsWith({ ...without, possibleNodes: ["n1"] })).toMatchObject({
-    losses: [],
-    unproven: [{ silent: ["n1", "n2"], cause: "address" }],
-  });
+test("a voter that the file lacks counts as away while it is silent at its advertised URL", () => {
+  const findingsWith = (m4?: readonly Period[]) =>
+    findIn([second], second, { voters: [votersOf([...names, "m4"])], ...(m4 && { m4 }) });
+  expect(findingsWith([second])).toMatchObject({ losses: [{ silent: ["m4", "n1"] }], unproven: [] });
+  expect(findingsWith([[5_000, 6_000]])).toMatchObject({ losses: [], unproven: [] });
+  expect(findingsWith()).toMatchObject({ losses: [], unproven: [{ silent: ["m4", "n1"], cause: "address" }] });
+});
+
+test("a voter that has moved is not away while it answers at its new URL", () => {
+  const voters = [{ atMs: 0, voters: [voterOf("n1", ["n1", "m4"]), voterOf("n2"), voterOf("n3")] }];
+  expect(findIn([[0, 60_000], second], second, { voters, m4: [] })).toMatchObject({ losses: [], unproven: [] });
+  expect(lossesOf([[0, 60_000], second], second, { voters, m4: [second] })).toMatchObject([{ silent: ["n1", "n2"] }]);
 });
 
 test("a loss names its nodes in the order of the file, however the cluster lists them", () => {
-  const voters = [{ ...all, nodes: names.toReversed() }];
+  const voters = [votersOf(names.toReversed())];
   expect(lossesOf([second, second], second, { voters }).map(({ silent }) => silent)).toEqual([["n1", "n2"]]);
 });
 
@@ -130,7 +141,7 @@ test("a replaced node does not count, even if the drill hears of that only after
     [1_000, 60_000],
     [9_000, 13_000],
   ];
-  const replaced = { ...all, atMs: 12_000, nodes: ["n2", "n3"] };
+  const replaced = votersOf(["n2", "n3", "m4"], 12_000);
   expect(lossesOf(down, [9_000, 11_000], { voters: [all, replaced] })).toEqual([]);
   expect(lossesOf(down, [9_000, 11_000])).toHaveLength(1);
 });
@@ -172,14 +183,14 @@ test("doubts of one kind share a sentence", () => {
     expect.stringContaining("were silent at the same time (n1, n2; for up to 0.3 s)"),
     expect.stringContaining("were away at the same time (n1, n2; 2 times, for up to 0.7 s)"),
   ]);
-  expect(unprovenTexts([{ ...doubt, cause: "address" }])).toEqual([expect.stringContaining("a new client URL")]);
+  expect(unprovenTexts([{ ...doubt, cause: "address" }])).toEqual([expect.stringContaining("its advertised URL")]);
 });
 
 test("a voter that has never started is silent, also if the drill hears of it only during the halt", () => {
-  const four = { ...all, count: 4, unstarted: ["m4"] };
-  const voters = [all, { ...four, atMs: 2_500 }, { ...four, atMs: 5_500 }, { ...four, atMs: 6_000, unstarted: [] }];
+  const four = { voters: [...all.voters, voterOf("m4", [])] };
+  const voters = [all, { ...four, atMs: 2_500 }, { ...four, atMs: 5_500 }, votersOf([...names, "m4"], 6_000)];
   expect(lossesOf([[2_000, 60_000]], [2_000, 7_000], { voters })).toEqual([
-    { fromMs: 2_000, toMs: 7_000, silent: ["n1", "m4"] },
+    { fromMs: 2_000, toMs: 7_000, silent: ["m4", "n1"] },
   ]);
   expect(lossesOf([], [2_000, 7_000], { voters })).toEqual([]);
   expect(lossesOf([[5_800, 60_000]], [5_800, 8_000], { voters })).toEqual([]);
@@ -203,8 +214,15 @@ function findInStore(down: readonly (Period | undefined)[], held?: Period) {
     }),
   );
   const nodes = two.map((name, at) => nodeOf(name, down[at], down[at]));
-  const voters = [{ ...all, count: 2, nodes: two }];
-  return quorumLossesOf({ nodes, voters, period, electionsMs, calls: { type: "writes", writes } });
+  const voters = [votersOf(two)];
+  return quorumLossesOf({
+    nodes,
+    absences: new Map(nodes.map((it) => [it.name, it])),
+    voters,
+    period,
+    electionsMs,
+    calls: { type: "writes", writes },
+  });
 }
 
 const lossesOfStore = (...observed: Parameters<typeof findInStore>) => findInStore(...observed).losses;

@@ -13,7 +13,7 @@ const kill = (...names: readonly string[]): string =>
   `kill -KILL $(cat ${names.map((name) => `${name}.pid`).join(" ")}); ${names.map((name) => `node stop ${name} || :`).join("; ")}`;
 const killAll = kill("n1", "n2", "n3");
 const startAll = "for name in n1 n2 n3; do node start $name; done";
-const settings = { "keep-quorum": true, "command-timeout": 20, "failover-limit": undefined };
+const settings = { "keep-quorum": undefined, "command-timeout": 20 };
 const headlineIn = (stderr: string): string | undefined => /^failure +(.*)/m.exec(stderr)?.[1];
 const someLost = /^lost +at least \d+ acknowledged write/m;
 
@@ -28,6 +28,15 @@ describe("a procedure", () => {
     expect(stderr).toContain("has the alarm NOSPACE");
     expect(failed).toContain("failover-limit violated");
     expect(run.unavailableMs).toBeGreaterThan(6_000);
+  });
+
+  test("an alarm that refuses writes for longer than any election violates the default failover-limit", async () => {
+    const script = `member=$(curl -s -d '{}' $client_n1/v3/maintenance/status | sed 's/.*"member_id":"\\([0-9]*\\)".*/\\1/')
+      curl -s -d "{\\"action\\":\\"ACTIVATE\\",\\"memberID\\":\\"$member\\",\\"alarm\\":\\"NOSPACE\\"}" $client_n1/v3/maintenance/alarm
+      sleep 25; ctl alarm disarm; sleep 2`;
+    const { code, stderr, failed } = await (await drill(script, settings)).ended;
+    expect({ code, failed }, stderr).toEqual({ code: 1, failed: ["failover-limit violated"] });
+    expect(stderr).toContain("set failover-limit in nodes.json");
   });
 
   test.for([3, 1_500])("empty volumes lose the data of a cluster with %i writes", async (writes) => {
@@ -85,6 +94,13 @@ describe("a procedure", () => {
       `ctl member add m4 --peer-urls $peer_n4; kill -STOP $(cat n1.pid); sleep 5.6; kill -CONT $(cat n1.pid)
         ctl member remove $(id $peer_n4)`,
     ],
+    [
+      "a kill of a new voter that the file lacks, and of a second one",
+      "quorum-lost",
+      `ctl member add n4 --peer-urls $peer_n4
+        four() { MEMBERS=$members,n4=$peer_n4 node start n4 --initial-cluster-state existing; }
+        four; node wait n4; sleep 3; ${kill("n3", "n4")}; sleep 4; node start n3; four`,
+    ],
     ["a new voter that never starts", "tolerance-fell", "ctl member add m4 --peer-urls $peer_n4"],
     ["a removal without a replacement", "tolerance-fell", "node stop n3; ctl member remove $(id $peer_n3)"],
   ] as const)("%s breaks only the rule %s", async ([, rule, script]) => {
@@ -106,9 +122,9 @@ describe("a procedure", () => {
     );
   });
 
-  test("without keep-quorum, two stopped members hold, and the note agrees with the gap", async () => {
+  test("with keep-quorum: false, two stopped members hold, and the note agrees with the gap", async () => {
     const script = "kill $(cat n1.pid); sleep 0.5; node stop n2; node stop n1; sleep 8; node start n1; node start n2";
-    const { code, stderr, run } = await (await drill(script, { "failover-limit": undefined })).ended;
+    const { code, stderr, run } = await (await drill(script, { "keep-quorum": false })).ended;
     expect(code, stderr).toBe(0);
     const seconds = /no quorum for about ([\d.]+) s/.exec(run.cluster?.notes.join() ?? "")?.[1];
     expect(Math.abs(Number(seconds) * 1_000 - (run.unavailableMs ?? 0)), stderr).toBeLessThan(2_000);

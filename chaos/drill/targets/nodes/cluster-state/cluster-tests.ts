@@ -10,7 +10,7 @@ import { type AdminClient, CallError, needsToken, type Retrying, within } from "
 import { ClusterError, OptionError } from "../../../../cluster/cluster-error.ts";
 import { emptyRead } from "../../../members/cluster.ts";
 import type { NodesFile } from "../file/nodes-file.ts";
-import { AddressLog, nodeOf } from "./addresses.ts";
+import { type Address, addressesOf, callableUrlsOf, nodeOf } from "./addresses.ts";
 import { awaitedIn } from "./comparison.ts";
 import { workingAmong } from "./peer-evidence.ts";
 import {
@@ -34,7 +34,6 @@ const roundsToConfirm = 3;
 
 const listAlarms = { type: "alarm", action: "get", memberId: memberIdOf(0n), alarm: "none" } as const;
 const listMembers = { type: "memberList", linearizable: false } as const;
-const localUrl = /^unix|^https?:\/\/(?:localhost|127\.[\d.]+|0\.0\.0\.0|\[::1?\]):/;
 
 export const isAboutUser = (reason: string): boolean => needsToken.test(reason) || reason === refusals.authFailed.text;
 
@@ -97,7 +96,10 @@ async function ask({ admin, mark, versionOf }: TestedCluster, retrying: Retrying
 
 export class ClusterTests {
   readonly start: Start;
-  readonly addresses: AddressLog;
+  /** Those of the start. */
+  readonly addresses: readonly Address[];
+  /** By node: the addresses in its last answer. */
+  readonly #answers = new Map<string, readonly Address[]>();
   readonly #cluster: TestedCluster;
   /** The last known list. It leads to the cluster when no node of the file is left. */
   #members: readonly MemberRecord[];
@@ -106,7 +108,12 @@ export class ClusterTests {
     this.start = start;
     this.#cluster = cluster;
     this.#members = start[0]?.answer.members ?? [];
-    this.addresses = new AddressLog(start);
+    this.addresses = start.flatMap((node) => this.#noteAnswer(node));
+  }
+
+  /** Which member has answered last at each node, and with which URLs. */
+  get lastAddresses(): Address[] {
+    return [...this.#answers.values()].flat();
   }
 
   /** Returns the members as that node lists them now, also without a quorum. Undefined if it does not answer. */
@@ -114,7 +121,7 @@ export class ClusterTests {
     const list = await this.#once(endpoint, (it) => this.#cluster.admin.call(listMembers, it));
     if (isFailure(list)) return undefined;
     const { header, members } = list;
-    this.addresses.noteAnswer(name, { memberId: header.memberId, members }, performance.now());
+    this.#noteAnswer({ name, endpoint, answer: { memberId: header.memberId, members } });
     return members;
   }
 
@@ -161,11 +168,11 @@ export class ClusterTests {
     );
     const ofFile = servingIn({ nodes, others: new Map() });
     this.#noteMembers(ofFile);
-    for (const { name, answer } of ofFile) this.addresses.noteAnswer(name, answer, performance.now());
+    for (const node of ofFile) this.#noteAnswer(node);
     const further = votersOf(this.#members).filter(
       (it) =>
         it.name !== "" &&
-        nodeOf(this.addresses.ofStart, it) === undefined &&
+        nodeOf(this.addresses, it) === undefined &&
         !ofFile.some(({ answer }) => answer.memberId === it.memberId),
     );
     const others = new Map(
@@ -176,8 +183,14 @@ export class ClusterTests {
     const { admin, file } = this.#cluster;
     const unreached = [...others].flatMap(([id, { answer }]) => (isFailure(answer) ? id : []));
     const working = await workingAmong(unreached, serving, { admin, electionTimeoutMs: file.electionTimeoutMs });
-    this.addresses.noteMoved([...others.keys()].filter((id) => !unreached.includes(id) || working.includes(id)));
-    return { addresses: this.addresses.at(performance.now()), nodes, others, working, members: this.#members };
+    const addresses = [...this.addresses, ...this.lastAddresses];
+    return { addresses, nodes, others, working, members: this.#members };
+  }
+
+  #noteAnswer(node: Parameters<typeof addressesOf>[0]): Address[] {
+    const addresses = addressesOf(node);
+    this.#answers.set(node.name, addresses);
+    return addresses;
   }
 
   #noteMembers(serving: readonly Place<Serving>[]): void {
@@ -185,22 +198,15 @@ export class ClusterTests {
     if (listed.size > 0) this.#members = [...listed.values()];
   }
 
-  /** The password never leaves TLS, and `localhost` on another host is not the drill's machine. */
-  async #askVoter({ name, memberId, clientUrls }: MemberRecord): Promise<Place> {
-    const endpoints = this.start.map(({ endpoint }) => endpoint);
-    const { caFile, certFile } = this.#cluster.file.credentials;
-    const isSecure = (caFile ?? certFile) !== undefined || endpoints.some((it) => it.startsWith("https:"));
-    const isLocal = endpoints.some((it) => localUrl.test(it.includes("//") ? it : `http://${it}`));
-    const urls = clientUrls.filter(
-      (url) => (!isSecure || url.startsWith("https:")) && (isLocal || !localUrl.test(url)),
-    );
+  async #askVoter(voter: MemberRecord): Promise<Place> {
+    const { name, memberId, clientUrls } = voter;
     const failed = (reason: string): Failure => ({ reason, isOfUser: false });
     let place: Place = {
       name,
       endpoint: clientUrls.join(),
       answer: failed("it advertises only local addresses, or none with TLS"),
     };
-    for (const endpoint of urls) {
+    for (const endpoint of callableUrlsOf(this.#cluster.file, voter)) {
       const answer = await this.#once(endpoint, (it) => ask(this.#cluster, it));
       if (!isFailure(answer) && answer.memberId === memberId) return { name, endpoint, answer };
       place = { name, endpoint, answer: isFailure(answer) ? answer : failed("another member answers at that address") };

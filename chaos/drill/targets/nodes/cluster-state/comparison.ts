@@ -124,7 +124,7 @@ function absentIn(survey: Survey): Absent[] {
   const { working = [] } = survey;
   const absent = votersOf(survey.members).filter(({ memberId }) => !serving.has(memberId));
   return absent.map((voter): Absent => {
-    const node = nodeOf(survey.addresses, voter);
+    const node = working.includes(voter.memberId) ? undefined : nodeOf(survey.addresses, voter);
     const name = node ?? (voter.name || voter.memberId.toString(16));
     if (voter.name === "") return { name, kind: "unstarted", text: `${memberText(voter)} has never started` };
     const { reason, isOfUser } = failureAt(

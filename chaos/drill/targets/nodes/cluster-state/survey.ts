@@ -31,7 +31,7 @@ export interface Place<Answer = Serving | Failure> {
 export type Start = readonly Place<Serving>[];
 
 export interface Survey {
-  /** The addresses that count at this time. */
+  /** Those of the start, and of the last answer of each node. */
   readonly addresses: readonly Address[];
   /** The nodes of the file, in its order. */
   readonly nodes: readonly Place[];

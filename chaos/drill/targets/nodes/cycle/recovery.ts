@@ -4,9 +4,9 @@
  * Stock etcd panics on such data, because its leader remembers a longer log. A new leader remembers nothing, and sends the
  * node all that it lacks. So the drill moves the leadership, and starts the node again.
  */
-import { crashReasonIn } from "../../../../../scenarios/drive/logs/crash-log.ts";
 import type { End } from "../../../../../scenarios/drive/process-ends.ts";
 import { ClusterError } from "../../../../cluster/cluster-error.ts";
+import { isStalePanic, stalePanicText } from "../../../faults/unpromised.ts";
 import { returnMsOf } from "../control/node-commands.ts";
 import type { NodeFault } from "../file/node-fault.ts";
 import type { Node } from "../file/nodes-file.ts";
@@ -27,9 +27,6 @@ interface Observers {
 /** Without a journal, a restored node counts as crashed if it has not served after so many elections. */
 const silentElectionsMax = 5;
 const tellEveryMs = 15_000;
-const panicText =
-  'the known panic of etcd on a stale snapshot ("tocommit is out of range"); after a real restore, run etcdctl move-leader before the start, or replace the member';
-const stalePanic = /tocommit\(\d+\) is out of range/;
 
 export class Recovery {
   /** The nodes that have not served within their time. Each later wait asks them only once. */
@@ -57,7 +54,7 @@ export class Recovery {
 
   /** Returns the end with an excuse if it is etcd's panic on the old data. A node that then stays away fails `cluster-health`. */
   excused(name: string, end: End): End {
-    if (this.restored?.node.name !== name || !stalePanic.test(crashReasonIn(end.log) ?? "")) return end;
+    if (this.restored?.node.name !== name || !isStalePanic(end.log)) return end;
     this.#hasPanicked = true;
     return { ...end, reason: "staleSnapshot" };
   }
@@ -144,9 +141,9 @@ export class Recovery {
     try {
       const leader = await service.moveLeadership?.(file.nodes.filter((it) => it !== node));
       this.notes.push(`${what}, so the drill moved the leadership to ${leader} and started ${node.name} again`);
-      if (this.#hasPanicked) this.notes.push(`that crash is ${panicText}`);
+      if (this.#hasPanicked) this.notes.push(`that crash is ${stalePanicText}`);
       else if (!processes.crashed.has(node))
-        this.notes.push(`the drill has seen no crash in a log, but the likely cause is ${panicText}`);
+        this.notes.push(`the drill has seen no crash in a log, but the likely cause is ${stalePanicText}`);
     } catch (error) {
       if (!(error instanceof ClusterError)) throw error;
       onFailure(`${what}, and the leadership could not be moved: ${error.message}`);

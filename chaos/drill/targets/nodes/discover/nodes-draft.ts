@@ -190,10 +190,10 @@ function limits(findings: Findings): Section {
   return {
     lines: [
       "",
-      commented("keep-quorum: true", "refuse a plan that would take the majority"),
+      commented("# keep-quorum: false", "allows a plan or a command to take the majority"),
       "# lostDisk restores a stale snapshot, powerLoss reboots without a sync, and clockAhead and clockBack set the clock.",
       `allow: [${canRestore ? "lostDisk" : ""}]`,
-      commented("# failover-limit: 5000", "a longer gap in the writes is a violation, in milliseconds"),
+      commented("# failover-limit: 5000", "the longest gap in the writes, in ms; by default, as long as any election"),
       commented(
         `# steady: ${isKubeadm ? kubeadmSteady : "./check-service.sh"}`,
         "runs on this machine; if it fails, the drill repairs and ends",

@@ -53,26 +53,21 @@ export interface PlannedStep {
   readonly atMs: number;
   readonly fault: Fault;
   readonly row: FaultRow | undefined;
-  /** Why it will be skipped. */
-  readonly whyNot: string | undefined;
 }
 
-/** The faults of a plan in their order. As in a run, a power loss that is not allowed becomes a kill. */
-export const stepsOf = (file: NodesFile, { faults }: Pick<Plan, "faults">): PlannedStep[] =>
+/** The faults of a fitted plan in their order. */
+export const stepsOf = ({ faults }: Pick<Plan, "faults">): PlannedStep[] =>
   faults
     .toSorted((a, b) => a.atMs - b.atMs)
-    .map(({ atMs, fault: planned }, position, all) => {
-      const isKill = "powerLoss" in planned && whyNoDamage(file, "reboot") !== undefined;
-      const fault = isKill ? { ...planned, powerLoss: false } : planned;
+    .map(({ atMs, fault }, position, all) => {
       const earlier = all.slice(0, position).map((it) => it.fault);
-      return { atMs, fault, row: rowOf(fault, earlier), whyNot: whyNotOnNodes(file, fault) };
+      return { atMs, fault, row: rowOf(fault, earlier) };
     });
 
-/** The damages that these plans can make. */
-export function neededDamagesOf(file: NodesFile, plans: readonly Pick<Plan, "faults">[]): Damage[] {
-  const steps = plans.flatMap((plan) => stepsOf(file, plan));
-  return [...new Set(steps.flatMap(({ row, whyNot }) => (whyNot ? [] : (row?.damages ?? []))))];
-}
+/** The damages that these fitted plans can make. */
+export const neededDamagesOf = (plans: readonly Pick<Plan, "faults">[]): Damage[] => [
+  ...new Set(plans.flatMap(stepsOf).flatMap(({ row }) => row?.damages ?? [])),
+];
 
 const damagesOfAbilities = new Map<Ability, readonly Damage[]>([
   ["processes", ["kill", "pause", "stop"]],

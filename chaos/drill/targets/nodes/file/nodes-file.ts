@@ -201,7 +201,8 @@ export function readNodesFile(path: string): NodesFile {
     commandSeconds: written["command-timeout"] ?? standardCommandSeconds,
     electionTimeoutMs: written["election-timeout"] ?? 1_000,
     allowed: (written.allow ?? []).flatMap((name) => kindsNamed(name, "allow")),
-    keepsQuorum: written["keep-quorum"] ?? false,
+    // Each fault of a sole voter takes the quorum.
+    keepsQuorum: written["keep-quorum"] ?? nodes.length > 1,
     failoverLimitMs: written["failover-limit"],
     steady: written.steady,
   };

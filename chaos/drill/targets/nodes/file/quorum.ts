@@ -58,7 +58,7 @@ interface Absence {
 export function quorumProblemOf(file: NodesFile, plan: Pick<Plan, "faults" | "scenario" | "seed">): string | undefined {
   if (!file.keepsQuorum) return undefined;
   let absent: readonly Absence[] = [];
-  for (const { atMs, fault, row } of stepsOf(file, plan).filter(({ whyNot }) => whyNot === undefined)) {
+  for (const { atMs, fault, row } of stepsOf(plan)) {
     const repair = fault.fault === "restoreDisk" ? "restart" : faultTable[fault.fault].repair;
     absent = [...afterRepair(absent, fault), ...(row?.takes(file) ?? []).map((target) => ({ target, repair }))];
     const targets = absent.map(({ target }) => target).filter((it, at, all) => isRole(it) || all.indexOf(it) === at);

@@ -6,10 +6,11 @@
  * commands may have reached it.
  */
 
+import type { FailoverLimit } from "../../../../../scenarios/impact/failover-limit.ts";
 import { returnMsOf } from "../control/node-commands.ts";
 import { type Damage, damages } from "../file/damages.ts";
 import type { NodeFault } from "../file/node-fault.ts";
-import type { Node } from "../file/nodes-file.ts";
+import type { Node, NodesFile } from "../file/nodes-file.ts";
 import { servingOf } from "../file/quorum.ts";
 import type { NodeObserver } from "./node-observer.ts";
 import type { Nodes } from "./node-service.ts";
@@ -27,6 +28,12 @@ const lostReadIndexMs = 5_000;
 /** The longest time for which elections may keep a node with a majority from serving. */
 export const serviceLimitMsOf = ({ failoverMs, answersAlone }: Nodes["service"]): number =>
   Math.max(limits.service.msMin, limits.service.elections * failoverMs) + (answersAlone ? lostReadIndexMs : 0);
+
+export const failoverLimitOf = ({ failoverLimitMs, path }: NodesFile, service: Nodes["service"]): FailoverLimit =>
+  failoverLimitMs === undefined
+    ? { limitMs: serviceLimitMsOf(service), remedy: `if you expect such a gap, set failover-limit in ${path}` }
+    : { limitMs: failoverLimitMs };
+
 /** One slow answer proves nothing, and a stall of the drill's own process causes only one miss. */
 const missesMin = 3;
 
@@ -56,6 +63,8 @@ export class Health {
   readonly changing = new Set<Node>();
   /** By node: when an outage began that the plan does not have. */
   readonly hitMs = new Map<Node, number>();
+  /** The times in which the active faults excuse all nodes from serving. The last one may be endless. */
+  readonly excused: { readonly fromMs: number; toMs: number }[] = [];
   #action: Action | undefined;
   readonly #nodes: Nodes;
   readonly #observer: NodeObserver;
@@ -71,6 +80,7 @@ export class Health {
     this.#onFailure = onFailure;
     observer.listeners.add((nowMs) => {
       for (const node of nodes.file.nodes) this.#compare(node, nowMs);
+      this.#noteExcuse(nowMs);
     });
   }
 
@@ -150,7 +160,8 @@ export class Health {
   /** Returns the part of the problem that follows "although", with the remedy. */
   #whyUnplanned(node: Node): string {
     const action = this.#action;
-    if (action === undefined) return "the plan leaves it alone";
+    if (action === undefined)
+      return "the plan leaves it alone; read its log, or give the drill the command of your own restart after --";
     if (action.away.includes(node))
       return `${action.text} does not explain that; read its log, and check the load of its machine and the later repairs`;
     const suspect = action.isRepaired ? `${action.text} or a repair` : action.text;
@@ -176,6 +187,15 @@ export class Health {
     this.#compareService(node, serves, serves.missesSince(servesSinceMs));
   }
 
+  #noteExcuse(nowMs: number): void {
+    const mustServe = (node: Node): boolean =>
+      this.#expectedMs.has(this.#observer.of(node).serves) && !this.recovering.has(node);
+    const last = this.excused.at(-1);
+    if (!this.#nodes.file.nodes.some(mustServe)) {
+      if (last?.toMs !== Infinity) this.excused.push({ fromMs: nowMs, toMs: Infinity });
+    } else if (last?.toMs === Infinity) last.toMs = nowMs;
+  }
+
   /** Returns the time since which the track must have answers. It is infinite if the track needs none now. */
   #expect(track: Track, isExpected: boolean, nowMs: number): number {
     if (!isExpected) this.#expectedMs.delete(track);
@@ -197,8 +217,6 @@ export class Health {
   #compareProcess(node: Node, track: Track, misses: readonly Miss[]): void {
     if (misses.length < missesMin) return;
     this.#remark(node, track, `did not answer for ${secondsText(lengthMsOf(misses))}`);
-    // A run without faults may accompany the operator's own restarts.
-    if (this.#action === undefined) return;
     // Some stores restart their followers during a failover.
     const isGone = this.#nodes.service.answersAlone && refusalsIn(misses) >= missesMin;
     const limitMs = this.#msOf("silence");

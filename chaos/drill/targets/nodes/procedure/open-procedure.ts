@@ -18,12 +18,11 @@ import type { Node, NodesFile } from "../file/nodes-file.ts";
 import { serviceLimitMsOf } from "../observe/health.ts";
 import { NodeObserver } from "../observe/node-observer.ts";
 import type { Nodes, OpenNodes } from "../observe/node-service.ts";
-import { secondsText } from "../observe/track.ts";
+import { type Period, secondsText } from "../observe/track.ts";
 import { watchMembers, watchPorts } from "./absence-log.ts";
 import { type CommandEnd, lineOf, runCommand } from "./command.ts";
 import { outagesOf } from "./outages.ts";
 import { endText, ProcedureCycle } from "./procedure-cycle.ts";
-import { noLimitText } from "./procedure-target.ts";
 import { type Absences, lossText, quorumLossesOf, unprovenTexts, unseenText } from "./quorum-losses.ts";
 import { VoterLog } from "./voter-log.ts";
 
@@ -42,8 +41,9 @@ export async function openProcedure(
     return runCommand(words, logFile);
   };
   const cycle = new ProcedureCycle(file, { observer, tests, signal, runCommand: announceAndRun });
-  const voters = new VoterLog(file.nodes, observer, tests);
   const absences = members ?? watchPorts(file, observer);
+  const voters = new VoterLog(file, { observer, tests, absences });
+  let excused: readonly Period[] = [];
   let writes = (): readonly Attempt[] => [];
   const names = file.nodes.map(({ name }) => name);
   return {
@@ -56,12 +56,13 @@ export async function openProcedure(
       observed: () => ({
         reads: observer.reads,
         faults: [],
+        excused,
         hitMs: Math.min(voters.leftMs, observer.denials[0]?.atMs ?? Infinity),
         outages: file.nodes.flatMap((node) => outagesOf(node.name, observer.of(node), observer.reads, cycle.beganMs)),
       }),
     },
     async close() {
-      let away: readonly Absences[] = [];
+      let away: ReadonlyMap<string, Absences> = new Map();
       await cycle.close().finally(async () => {
         observer.close();
         [away] = await Promise.all([absences.close(), voters.close()]);
@@ -75,16 +76,13 @@ export async function openProcedure(
       const { reads, denials } = observer;
       const electionsMs = serviceLimitMsOf(service);
       const found = quorumLossesOf({
-        nodes: file.nodes.map((node, at) => {
-          const own = away[at];
-          assert(own !== undefined, "each node has its absences");
-          return { name: node.name, serves: observer.of(node).serves, ...own };
-        }),
-        ...{ voters: voters.samples, period, electionsMs },
+        nodes: file.nodes.map((node) => ({ name: node.name, serves: observer.of(node).serves })),
+        ...{ absences: away, voters: voters.samples, period, electionsMs },
         calls: service.readsNeedMajority
           ? { type: "reads", reads, deniedMs: denials.map(({ atMs }) => atMs) }
           : { type: "writes", writes: writes() },
       });
+      excused = found.losses;
       const losses = found.losses.map(lossText);
       const unproven = unprovenTexts(found.unproven);
       const unseen = found.unseen.map((it) =>
@@ -108,9 +106,8 @@ export async function openProcedure(
         notes: [
           ...(end ? [`the command ${endText(end)} after ${secondsText(end.ms)}; its output is in ${logFile}`] : []),
           ...comparison.notes,
-          ...(file.keepsQuorum ? [] : losses.map((text) => `${text}; with keep-quorum: true, that fails the run`)),
+          ...(file.keepsQuorum ? [] : losses),
           ...(file.keepsQuorum ? [] : unproven),
-          ...(file.failoverLimitMs === undefined ? [noLimitText(file.path)] : []),
         ],
         ...(end && { procedure: { command: lineOf(words), exitCode: end.exitCode, signal: end.signal } }),
         ...(problem && { problem }),
@@ -163,7 +160,7 @@ function checkProcedure(cycle: ProcedureCycle, { damages, absences, doubts, loss
     ...damages,
     ...(end.exitCode === 0 ? [] : [violationBy("procedure-failed", `the command ${endText(end)}; read ${commandLog}`)]),
     ...absences,
-    ...losses.map((text) => violationBy("quorum-lost", `${text}; keep-quorum forbids that`)),
+    ...losses.map((text) => violationBy("quorum-lost", `${text}; if you expect that, set keep-quorum: false`)),
     ...(unsteady === undefined ? [] : [violationBy("steady-failed", unsteady)]),
   ];
   if (violations.length === 0 && doubts.length > 0) return unknownResult(procedureEvent, 1, doubts.join("; "));

@@ -26,10 +26,6 @@ export function withProcedure(target: Target, file: NodesFile, command: Words): 
   };
 }
 
-/** For the nodes file at that path. The dry run and the result both say it. */
-export const noLimitText = (path: string): string =>
-  `${path} has no failover-limit, so no gap in the writes fails the run`;
-
 function dryRunOf(file: NodesFile, procedure: Words): string[] {
   const { path, nodes, steady, commandSeconds, failoverLimitMs, keepsQuorum } = file;
   const names = nodes.map(({ name }) => name).join(", ");
@@ -40,11 +36,9 @@ function dryRunOf(file: NodesFile, procedure: Words): string[] {
     ...(steady === undefined ? [] : ["steady, on this machine:", `    ${steady}`, ""]),
     `note     the drill only calls ${names} as a client; it logs in to none, and starts none`,
     `note     each voter must serve within ${commandSeconds} s after the command`,
-    keepsQuorum
-      ? "note     the command must keep the quorum"
-      : `note     ${path} lacks keep-quorum: true, so a loss of the quorum alone does not fail the run`,
+    keepsQuorum ? "note     the command must keep the quorum" : `note     ${path} allows a loss of the quorum`,
     failoverLimitMs === undefined
-      ? `note     ${noLimitText(path)}`
+      ? "note     with a quorum, the writes may stop for at most as long as any election takes"
       : `note     the writes may stop for at most ${failoverLimitMs} ms`,
   ];
 }

@@ -8,16 +8,17 @@ import { type Attempt, writeGapsOf } from "../../../../../scenarios/impact/attem
 import type { NodeTracks } from "../observe/node-observer.ts";
 import { isMoreThanSlow, overlap, type Period, secondsText } from "../observe/track.ts";
 
-/** The voters at one time. The started ones that the file lacks count as running. */
+export interface Voter {
+  /** That of its node, if the file has one for it. */
+  readonly name: string;
+  /** The nodes and other places at which it can answer. It is away if all of them are. An unstarted voter has none. */
+  readonly places: readonly string[];
+}
+
+/** The voters at one time. */
 export interface Voters {
   readonly atMs: number;
-  readonly count: number;
-  /** The nodes of the file among them. */
-  readonly nodes: readonly string[];
-  /** Further nodes that may be among them. Their absence can make the check unknown, but proves no loss. */
-  readonly possibleNodes: readonly string[];
-  /** Those that have never started. They count as silent. */
-  readonly unstarted: readonly string[];
+  readonly voters: readonly Voter[];
 }
 
 /** When one node did not answer. */
@@ -27,7 +28,7 @@ export interface Absences {
   readonly possible: readonly Period[];
 }
 
-interface ObservedNode extends Absences, Pick<NodeTracks, "serves"> {
+interface ObservedNode extends Pick<NodeTracks, "serves"> {
   readonly name: string;
 }
 
@@ -43,6 +44,8 @@ type Calls =
 
 export interface ObservedProcedure {
   readonly nodes: readonly ObservedNode[];
+  /** By place. A place without an entry has never answered the drill. */
+  readonly absences: ReadonlyMap<string, Absences>;
   /** In the order of time, and never empty. */
   readonly voters: readonly Voters[];
   /** From the start of the command to the end of the observation. */
@@ -72,21 +75,33 @@ interface Doubt extends QuorumLoss {
   /**
    * - "silence": for a part of this time, half of the voters or more were certainly silent, but a node served a read.
    * - "delay": the drill has stalled, or noticed a change late.
-   * - "address": the majority depends on a member that may have run at another address.
+   * - "address": the majority depends on a member that the drill does not reach at its advertised URL.
    */
   readonly cause: "silence" | "delay" | "address";
 }
 
-type AbsencesOf = (node: ObservedNode) => readonly Period[];
+/** By place. */
+type Away = ReadonlyMap<string, readonly Period[]>;
 
 export function quorumLossesOf(observed: ObservedProcedure): QuorumFindings {
-  const minorities = periodsOf(observed, ({ proven }) => proven, lacksMajority);
+  const { absences, voters, period } = observed;
+  const awayBy = (periodsIn: (of: Absences) => readonly Period[]): Away =>
+    new Map([...absences].map(([place, it]) => [place, periodsIn(it)]));
+  const minorities = periodsOf(
+    observed,
+    awayBy(({ proven }) => proven),
+    lacksMajority,
+  );
   const { losses, unseen } = lossesIn(observed, minorities);
   if (observed.calls.type === "writes") return { losses, unseen, unproven: [] };
-  const voters = observed.voters.map((it) => ({ ...it, nodes: [...it.nodes, ...it.possibleNodes] }));
-  const allAbsencesOf: AbsencesOf = ({ proven, possible }) => [...proven, ...possible];
-  const suspects = periodsOf({ ...observed, voters }, allAbsencesOf, lacksMajority);
-  const suspectsAtKnownUrls = periodsOf(observed, allAbsencesOf, lacksMajority);
+  const possible = awayBy((it) => [...it.proven, ...it.possible]);
+  const unreached = voters.flatMap((it) => it.voters.flatMap(({ places }) => places)).filter((it) => !absences.has(it));
+  const suspects = periodsOf(
+    observed,
+    new Map([...possible, ...unreached.map((it) => [it, [period]] as const)]),
+    lacksMajority,
+  );
+  const suspectsAtKnownUrls = periodsOf(observed, possible, lacksMajority);
   const causeOf = (doubt: Period): Doubt["cause"] => {
     if (mostSilentIn(doubt, minorities).length > 0) return "silence";
     return mostSilentIn(doubt, suspectsAtKnownUrls).length > 0 ? "delay" : "address";
@@ -123,22 +138,22 @@ function lossesIn(observed: ObservedProcedure, minorities: readonly QuorumLoss[]
 const provingPartsOf = ({ fromMs, toMs }: Period, calls: Calls): Period[] =>
   calls.type === "reads" ? stepsOf([fromMs, ...calls.deniedMs.filter((ms) => ms > fromMs && ms < toMs), toMs]) : [];
 
-/** In the order of the file. The cluster lists its voters by their ids, which differ between clusters. */
-const silentOf = (away: readonly string[], { nodes, unstarted }: Voters): string[] => [
-  ...away.filter((it) => nodes.includes(it)),
-  ...unstarted,
-];
+/** Sorted, because the cluster lists its voters by their ids, which differ between clusters. */
+const silentOf = (away: readonly string[], { voters }: Voters): string[] =>
+  voters.flatMap(({ name, places }) => (places.every((it) => away.includes(it)) ? name : [])).sort();
 
-const lacksMajority = (away: readonly string[], voters: Voters): boolean =>
-  silentOf(away, voters).length >= voters.count / 2;
+const lacksMajority = (away: readonly string[], sample: Voters): boolean =>
+  silentOf(away, sample).length >= sample.voters.length / 2;
 
 /** A quick restart of the majority can fall between two reads, or only delay one. Its absences still show it. */
 function haltsOfReads(observed: ObservedProcedure, reads: readonly Attempt[], minorities: readonly Period[]): Period[] {
   const { nodes, period } = observed;
+  const outagesOf = ({ serves }: ObservedNode): Period[] =>
+    serves.outages.filter(isMoreThanSlow).map(({ fromMs, toMs = period.toMs }) => ({ fromMs, toMs }));
   const unserved = periodsOf(
     observed,
-    ({ serves }) => serves.outages.filter(isMoreThanSlow).map(({ fromMs, toMs = period.toMs }) => ({ fromMs, toMs })),
-    (away, voters) => away.length === nodes.length && voters.nodes.length > 0,
+    new Map(nodes.map((node) => [node.name, outagesOf(node)])),
+    (away, { voters }) => away.length === nodes.length && voters.some(({ name }) => away.includes(name)),
   );
   const restarts = joined(minorities).flatMap(({ fromMs, toMs }) => {
     const servedMs = reads.reduce(
@@ -166,15 +181,15 @@ function haltsOfWrites(writes: readonly Attempt[]): Period[] {
   );
 }
 
-/** Cuts the time at each change, and returns the pieces in which the absent nodes meet the condition. */
+/** Cuts the time at each change, and returns the pieces in which the absent places meet the condition. */
 function periodsOf(
-  { nodes, voters: samples, period }: ObservedProcedure,
-  absencesOf: AbsencesOf,
+  { voters: samples, period }: ObservedProcedure,
+  periods: Away,
   isMet: (away: readonly string[], voters: Voters) => boolean,
 ): QuorumLoss[] {
   const keys = samples.map((it) => JSON.stringify({ ...it, atMs: 0 }));
   const voters = samples.filter((_, at) => keys[at] !== keys[at - 1] || keys[at] !== keys[at + 1]);
-  const tracks = nodes.map((node) => ({ name: node.name, absences: absencesOf(node) }));
+  const tracks = [...periods].map(([name, absences]) => ({ name, absences }));
   const edges = [period, ...tracks.flatMap(({ absences }) => absences)].flatMap(({ fromMs, toMs }) => [fromMs, toMs]);
   const timesMs = [...new Set([...edges, ...voters.map(({ atMs }) => atMs)])]
     .filter((atMs) => atMs >= period.fromMs && atMs <= period.toMs)
@@ -227,7 +242,7 @@ const doubtTexts: { readonly [Cause in Doubt["cause"]]: (when: string) => string
   delay: (when) =>
     `the drill could not see whether half of the voters were away at the same time (${when}); let the command wait until a member serves and one second more, or run the drill on a machine with less load`,
   address: (when) =>
-    `half of the voters or more were silent at their endpoints (${when}), but a member with a new client URL may have run elsewhere meanwhile; let the command wait until that member serves at its endpoint before it stops another`,
+    `half of the voters or more may have been away at the same time (${when}), because one of them does not answer the drill at its advertised URL; let it advertise a client URL that the drill can reach`,
 };
 
 /** One sentence for each cause. */

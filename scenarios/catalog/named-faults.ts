@@ -1,0 +1,26 @@
+/*
+ * What a user asks for with the name of a built-in scenario. As a rule that is each of its faults, so a target that lacks
+ * one refuses the scenario. The search and its scenarios adapt to the target instead.
+ */
+import type { Scenario } from "../plan/scenario.ts";
+import type { NamedFaults } from "../server/fit-plan.ts";
+import { scenarios } from "./index.ts";
+
+/** The seed decides which of their kills are power losses, and they test their subject with either. */
+export const scenariosOfKills: readonly string[] = [
+  "absent-while-replaced",
+  "grow-and-shrink",
+  "leader-killed",
+  "leader-removed",
+  "leader-transfer",
+  "learner-promoted",
+  "replace-member",
+  "slow-follower-snapshot",
+  "users-and-roles",
+];
+
+/** For the plans of this scenario, unless a user has written or extended it. */
+export function namedFaultsOf(scenario: Scenario): NamedFaults {
+  if (!scenarios.includes(scenario) || scenario.name === "mixed-everything") return "none";
+  return scenariosOfKills.includes(scenario.name) ? "allButPowerLosses" : "all";
+}
