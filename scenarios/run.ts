@@ -48,8 +48,6 @@ export interface RunResult<Kind = Plan> {
   readonly digest?: string;
   /** For the plan file. See `RecordedRun`. */
   readonly projectFiles?: readonly HashedFile[];
-  /** The files on which the trial of native guests depends. */
-  readonly sources?: readonly Source[];
   /** The snapshots that the nodes of a simulated store have begun, for shrinking. Only a violated run has them. */
   readonly snapshots?: readonly Snapshot[] | undefined;
   readonly events?: number;

@@ -72,7 +72,7 @@ async function simulated(
 ): Promise<ScenarioRun> {
   const run = store === undefined ? runPlan(plan) : await store.run(plan);
   if (!hasFailed(run)) return resultOf(run, undefined);
-  if (plan.scenario === store?.searched.name && run.verdict === "violated") {
+  if ((plan.scenario === store?.searched.name || plan === store?.failedBaseline) && run.verdict === "violated") {
     announce(run, "fails, and is now being shrunk");
     const words = ["replay", "--out", out, "--shrink-runs", `${shrinkRuns}`];
     return resultOf(run, await runPlanCommand(words, plan, signal));

@@ -23,7 +23,7 @@ import type { PlanSource } from "./plans.ts";
 
 /** A store file after its run without faults. */
 export interface SimulatedStore extends PlanSource {
-  /** The plan of that run, if the nodes have violated a promise in it. */
+  /** The plan of that run, if it has a violation or a doubt. */
   readonly failedBaseline: Plan | undefined;
   run(plan: Plan): Promise<Omit<RunResult, "plan">>;
 }
@@ -50,7 +50,6 @@ async function load(target: string, kind: GuestKind | undefined, out: string): P
   const { guest, warned } = await tryTarget(given, {
     pool,
     world,
-    isForced: false,
     fallBack: kind === undefined ? (_, need) => pool.loadStore(text, { need }) : undefined,
   });
   if (warned !== undefined) process.stderr.write(`faultline: ${warned.warning}\n`);
@@ -62,7 +61,7 @@ async function load(target: string, kind: GuestKind | undefined, out: string): P
     searched,
     allowed: (fault) => (whyNotInProfile(fault, profile) === undefined ? allowedFaultOf(fault, facts) : undefined),
     admitsWithLeader: (fault) => isPromised(fault, { ...facts, has: [...facts.has, "isLeader"] }),
-    failedBaseline: warned?.run.verdict === "violated" ? warned.run.plan : undefined,
+    failedBaseline: warned?.run.verdict === "holds" ? undefined : warned?.run.plan,
     async run(plan) {
       const result = await pool.runOnGuests({ builds: [], ...plan }, { keep: true });
       if (result === undefined) throw new UsageError(`the thread of ${target} has ended without a result`);

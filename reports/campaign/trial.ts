@@ -1,6 +1,6 @@
 /*
  * Makes the run without faults that a store demands before all others. A mistake in the store file ends the command. A
- * violation of the server itself becomes the first run of the campaign.
+ * violation or a doubt becomes the first run of the campaign.
  */
 import { join } from "node:path";
 import type { Plan } from "../../scenarios/plan/plan.ts";
@@ -95,11 +95,11 @@ export async function reportLineOf(tried: TriedRun): Promise<string> {
   ].join("\n");
 }
 
-/** Prints the warning of a trial, and returns the stage that adds its run to a campaign if it is violated. */
+/** Prints the warning of a trial, and returns the stage that adds its run to a campaign unless it holds. */
 export function trialStages(warned: WarnedTrial | undefined, world: World<Plan>): Stage<Plan>[] {
   if (warned === undefined) return [];
   process.stderr.write(`faultline: ${warned.warning}\n`);
-  if (warned.run.verdict === "violated")
+  if (warned.run.verdict !== "holds")
     return [
       { world, extent: 1, hasRun: true, run: async (sink) => void (await sink.add({ ...warned, isWanted: true })) },
     ];

@@ -37,7 +37,7 @@ const rulesByHarm: { readonly [harm: string]: string } = {
   "an account was overdrawn": "bank-negative",
   "a later call saw an older store": "real-time",
   "a client got a wrong answer": `wrong-answer serializable-state no-order wrong-validation response-malformed
-    stream-admitted-wrongly request-admitted-wrongly`,
+    stream-admitted-wrongly request-admitted-wrongly answer-breaks-assertion`,
   "a call has a result of a wrong type": "wrong-result-type",
   "a client got a wrong revision": "wrong-revision revision-before-start",
   "a member stores wrong data":

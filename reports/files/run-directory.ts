@@ -178,7 +178,6 @@ export function summaryOf(run: Omit<RunResult, "plan"> & { readonly plan?: unkno
     trace: _trace,
     logLines: _lines,
     projectFiles: _files,
-    sources: _sources,
     snapshots: _snapshots,
     ...rest
   } = run;

@@ -123,8 +123,6 @@ export function readFolderWith(target: string, named: NamedServices, findCertifi
     services.map(({ name }) => name),
   );
   if ("problem" in read) throw new UsageError(`${target}: ${read.problem}`);
-  if (read.allowError !== undefined && !read.isSuite)
-    throw new UsageError(`${target}: allowError applies only to a test suite; set driver=suite, or leave it out`);
   const settings = { ...read, variables: { ...named.variables, ...read.variables } };
   requireExecutable(commands.map((name) => join(path, name)));
   const texts = commands.map((name) => readCommand(join(path, name), searchPathOf(settings)));

@@ -53,7 +53,7 @@ export const furtherChecks: { readonly [name: string]: FurtherCheck } = {
     addedBy: ["server simulator", "drill"],
   },
   "result-types": {
-    meaning: "Each function of a store file returns a value of its type, also under faults.",
+    meaning: "Each function of a store file returns a value of its type and keeps its assertions, also under faults.",
     addedBy: ["server simulator", "drill"],
   },
   "run-complete": {

@@ -28,6 +28,7 @@ import type { Offers, RunEnd } from "./checks/row.ts";
 import { RunChecks } from "./checks/run-checks.ts";
 import { nodeChecksOf } from "./checks/table.ts";
 import type { NodeEvent } from "./events.ts";
+import { settled } from "./excuses/allowed-errors.ts";
 import { sumExcused } from "./excuses/ledger.ts";
 import { statusText } from "./exit.ts";
 import { faultEventOf } from "./fault-effect.ts";
@@ -262,9 +263,10 @@ export class Run {
     ].map(this.#withRemedies);
     const explained = logs?.explainHalts(all, found.blockedIn) ?? all;
     const checks = found.revise?.(explained) ?? explained;
-    const untested = [this.#server, this.#server.ownLoad, ofNodes, this.#beside, found].flatMap(
-      (each) => each?.untested ?? [],
-    );
+    const untested = [this.#server, this.#server.ownLoad, ofNodes, this.#beside, found]
+      .flatMap((each) => each?.untested ?? [])
+      .concat(this.#server.doubtsAfter?.(history) ?? [])
+      .map((entry) => settled(entry, this.#server.allowedErrors));
     if (this.#droppedRounds !== undefined) untested.push(this.#droppedRounds);
     const leftOut = [...(plan.leftOut ?? []), ...(isComplete ? [] : checksCutOff(plan, checks))];
     const verdict = verdictOfRun({

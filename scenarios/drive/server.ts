@@ -11,6 +11,7 @@ import type { FinalReads } from "../session/final.ts";
 import type { AuditedServer, FinalWriter } from "./checks/audited.ts";
 import type { Conclusion } from "./checks/conclusion.ts";
 import type { MemberClient } from "./clients/member-client.ts";
+import type { AllowedErrors } from "./excuses/allowed-errors.ts";
 import type { Excused } from "./excuses/ledger.ts";
 import type { FaultLog } from "./fault-log.ts";
 import type { Machines } from "./machines.ts";
@@ -47,6 +48,10 @@ export interface Server {
     begin(nowMs: () => number): void;
     checks(history: readonly HistoryEvent[]): readonly CheckResult[];
   };
+  /** Returns what it has observed beside the checks, and cannot explain. */
+  doubtsAfter?(history: readonly HistoryEvent[]): readonly Untested[];
+  /** Absent: its user cannot allow an error. */
+  readonly allowedErrors?: AllowedErrors;
   /** Takes the place of the plan's clients, its healing and the final reads. */
   readonly ownLoad?: OwnLoad;
   /** One for each called node, in their order. */

@@ -17,9 +17,9 @@ import {
 import { type CheckResult, testedNamesOf, type VerdictWord, worstVerdict } from "../check/verdict.ts";
 import type { RunResult } from "../run.ts";
 import { type Account, accountOf, type Extent } from "./account.ts";
-import { tallyOfRun } from "./run-tally.ts";
-import type { Tally } from "./tally.ts";
-import { doubtsIn, doubtText, isCutOff, sumUntested, type Untested } from "./untested.ts";
+import { operationKind, tallyOfRun } from "./run-tally.ts";
+import { sumCounts, type Tally } from "./tally.ts";
+import { doubtOf, doubtsIn, doubtText, isCutOff, sumUntested, type Untested } from "./untested.ts";
 
 export type JudgedRun = Pick<
   RunResult,
@@ -110,8 +110,10 @@ export interface Judgement<Run extends JudgedRun = JudgedRun> {
   readonly unknownBy?: "signal" | "machine" | "shards" | "runs";
 }
 
-export function judge<Run extends JudgedRun>(work: Work<Run>): Judgement<Run> {
-  const { runs, unlisted = [] } = work;
+export function judge<Run extends JudgedRun>(given: Work<Run>): Judgement<Run> {
+  const { runs, unlisted = [] } = given;
+  const tallies = [...runs.map(tallyOfRun), ...unlisted.map(({ tally }) => tally)];
+  const work = { ...given, untested: [...(given.untested ?? []), ...doubtsOfOperations(tallies)] };
   const total = unlisted.reduce((sum, counted) => sum + counted.runs, runs.length);
   const others = runs.filter((run) => !passes(run));
   const expected = unlisted.reduce(
@@ -136,7 +138,7 @@ export function judge<Run extends JudgedRun>(work: Work<Run>): Judgement<Run> {
   const searchedRuns = total - runs.filter(({ known }) => known !== undefined).length;
   const accounted = accountOf({
     ...work,
-    tallies: [...runs.map(tallyOfRun), ...unlisted.map(({ tally }) => tally)],
+    tallies,
     runs: total,
     searchedRuns: work.isSearch ? searchedRuns : undefined,
     untested: [...gaps.map(({ entry }) => entry), ...untestedOf(work, verdict)],
@@ -210,6 +212,23 @@ function undecidedProblemOf({ scenario, seed }: JudgedRun, check: CheckResult): 
 
 const unseenOf = ({ runs, missedPoints = [] }: Work): Problem[] =>
   [...missingViolations(runs), ...missedPoints].map((text) => ({ name: "unseen", verdict: "violated", text }));
+
+/** Faults and followers make most calls of an operation fail, but hardly ever this many in a row. */
+const failedOperationsMax = 50;
+
+/** For the operations of a store file that have not succeeded in any run. */
+function doubtsOfOperations(tallies: readonly (Tally | undefined)[]): Untested[] {
+  const calls = tallies
+    .flatMap((tally) => Object.entries(tally?.calls ?? {}))
+    .filter(([kind]) => kind.startsWith(operationKind("")));
+  const working = new Set(calls.filter(([, { ok }]) => ok > 0).map(([kind]) => kind));
+  const failures = sumCounts(calls.map(([kind, { failed, unknown }]) => ({ [kind]: failed + unknown })));
+  return Object.entries(failures)
+    .filter(([kind, count]) => !working.has(kind) && count > failedOperationsMax)
+    .map(([kind, count]) =>
+      doubtOf(`${kind} never succeeds`, `all its ${count} calls have failed; repair it, or remove it from operations`),
+    );
+}
 
 /** The doubts of the command itself, such as those of its baseline run. A run with a doubt is unknown by its own check. */
 function doubtProblemsOf({ runs, unlisted = [], ...work }: Work): Problem[] {
@@ -294,7 +313,7 @@ function unknownByOf(
   { failed, problems, ...judgement }: Pick<Judgement, "failed" | "problems" | "untested">,
 ): NonNullable<Judgement["unknownBy"]> {
   if (wasInterrupted) return "signal";
-  if (doubtsIn(judgement).length > 0) return "runs";
+  if (doubtsIn(judgement).length > 0 && failed.every(({ tooBusy }) => tooBusy === undefined)) return "runs";
   if (failed.length === 0 && problems.some(({ name }) => name === "all shards")) return "shards";
   if (failed.length === 0 && untested.some((it) => isCutOff(it) && it.isRequired)) return "machine";
   const isRealSearch = isSearch === true && runs.some(({ world }) => world === "real");

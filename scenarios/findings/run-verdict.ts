@@ -41,7 +41,7 @@ export interface RunVerdict {
 /** The check that is unknown if a run has left out a required test or file, or has tested nothing. */
 const evidenceCheck = "evidence";
 export const faultsCheck = "faults";
-const doubtsCheck = "doubts";
+export const doubtsCheck = "doubts";
 
 /** Whether only doubts keep the run from holding. */
 export const hasOnlyDoubts = ({ checks }: Pick<CheckedRun, "checks">): boolean =>

@@ -37,6 +37,8 @@ export interface Untested {
   readonly doesNotApply?: true;
   /** For a doubt of a whole command: the command line that repeats one of its runs. */
   readonly replay?: string | undefined;
+  /** For a doubt about one error, until its run has a verdict: the message. */
+  readonly error?: string;
   /** The service that fails without any fault, if the entry is about one. */
   readonly failingService?: string;
 }

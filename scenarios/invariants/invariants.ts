@@ -9,6 +9,7 @@ import type { Server } from "../drive/server.ts";
 import { exactIdentityOf, printable } from "../log/identity.ts";
 import { describeValue } from "../shape.ts";
 import { coverageOf } from "./coverage.ts";
+import type { InvariantGuard } from "./guard.ts";
 import { attempt, isThenable, Mistake } from "./mistake.ts";
 import type { Invariant, ObservedNode } from "./observed.ts";
 import { RaftWatch, type WatchedRun } from "./raft/raft-watch.ts";
@@ -19,6 +20,8 @@ export interface InvariantParts extends WatchedRun {
   readonly promisesRaft: boolean;
   readonly invariants: { readonly [name: string]: Invariant };
   readonly isPaused: (name: string) => boolean;
+  /** Only in a repetition that looks for mistakes in the invariants. It takes the place of their check. */
+  readonly guard?: InvariantGuard | undefined;
 }
 
 /** The state is undefined while the node is down or shows none. */
@@ -101,7 +104,12 @@ export class Invariants {
     for (const node of this.#nodes.values())
       if (node.state !== undefined) nodes.push({ ...node, isPaused: this.#parts.isPaused(node.name) });
     if (nodes.length === 0) return;
+    const { guard } = this.#parts;
     for (const [name, holds] of this.#open) {
+      if (guard !== undefined) {
+        guard.apply(name, holds, nodes);
+        continue;
+      }
       // An invariant may sort its list.
       const result: unknown = attempt(`the invariant "${name}"`, () => holds([...nodes]));
       this.#judged += 1;

@@ -268,7 +268,6 @@ export const planShape = objectOf(
             withoutFailover: oneOfTexts(["nonVoters", "detours"]),
             withoutDeletes: name,
             itemBytesMax: wholeNumber({ min: 0, max: Number.MAX_SAFE_INTEGER }),
-            damagedItem: name,
             refusedValue: name,
             writesAtEachNode: trueOrFalse,
             doesWithout: listOf(name),

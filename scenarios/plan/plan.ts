@@ -203,8 +203,6 @@ export interface Baseline {
   readonly withoutDeletes?: string;
   /** The store has not kept a larger item of a list. 0: it gets only short ones. */
   readonly itemBytesMax?: number;
-  /** What a read has shown of an acknowledged item within the size that the file states. The trial then fails. */
-  readonly damagedItem?: string;
   /** The errors with which the nodes have refused the largest value of a search, although they took short ones. */
   readonly refusedValue?: string;
   /** The budgets of which the run has needed much. They stay large in the runs with faults. */

@@ -3,7 +3,7 @@
  * the file states always wins.
  */
 import { detourGap } from "../drive/checks/majority.ts";
-import type { Untested } from "../findings/untested.ts";
+import { doubtOf, type Untested } from "../findings/untested.ts";
 import type { Baseline } from "../plan/plan.ts";
 import type { StoreFacts } from "./facts.ts";
 
@@ -15,7 +15,6 @@ export function withBaseline<Facts extends StoreFacts>(store: Facts, baseline: B
     doesNotRepeat: _ofWorld,
     doesWithout: _ofMachines,
     largeBudgets: _ofBudgets,
-    damagedItem: _ofTrial,
     ...learned
   } = baseline;
   const limits = { ...(startMs && { startMs }), ...(callMs && { callMs }) };
@@ -28,12 +27,13 @@ export const limitFor = (measuredMs: number): number => Math.min(600_000, Math.c
 /** The entries that list the part `failover` of the check `majority` as not tested. */
 export const failoverGaps: { readonly [Why in NonNullable<Baseline["withoutFailover"]>]: Untested } = {
   detours: detourGap,
-  nonVoters: {
-    ...detourGap,
-    reason:
-      "even without faults, only some majorities take writes; put the nodes that do not vote into a group of their own, or add isReady if they vote later. If all of them should vote, this is a bug of the server",
-  },
+  nonVoters: { ...detourGap, reason: "in the baseline run, only some majorities took writes" },
 };
+
+export const doubtOfVoters = doubtOf(
+  "only some majorities take writes, even without faults",
+  "a node that should vote may be stuck; put the nodes that do not vote into a group of their own, or add isReady if they vote later",
+);
 
 /** Lists exact replay as not tested. */
 export const repetitionGap: Untested = {

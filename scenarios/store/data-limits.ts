@@ -43,7 +43,7 @@ export const withPlainData = (store: StoreFacts): StoreFacts => ({
 /** Lists what the trial has switched off as not tested. */
 export function dataGapsOf({ withoutDeletes, itemBytesMax }: StoreFacts): Untested[] {
   const gap = (name: string, seen: string): Untested[] => {
-    const reason = `in the baseline run, ${seen}; if the file is right, this is a bug of the server`;
+    const reason = `in the baseline run, ${seen}`;
     return [{ kind: "check", name, reason, isLasting: true }];
   };
   const items = itemBytesMax === 0 ? "stay short" : `have at most ${itemBytesMax} bytes`;

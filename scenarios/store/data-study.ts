@@ -1,9 +1,10 @@
 /*
  * Finds out at the end of the trial whether a store file is fit for large data and for deletes. A file may keep its items
- * in a narrow column, and its `remove` may serve only for cleaning up. The checks would blame the server for both.
+ * in a narrow column, and its `remove` may serve only for cleaning up. A bug of the server looks the same, so both are doubts.
  */
 import type { Machines } from "../drive/machines.ts";
 import { all, sleep, type Work } from "../drive/work.ts";
+import { doubtOf, type Untested } from "../findings/untested.ts";
 import type { Baseline } from "../plan/plan.ts";
 import { callMsOf } from "../session/final.ts";
 import { isOffered, storeWorkloads, type WorkloadMethod } from "../workload/index.ts";
@@ -20,9 +21,11 @@ import { ask, type CallingWorld } from "./timed-call.ts";
 /** The nodes after a run without faults. */
 export interface StudiedWorld extends CallingWorld {
   readonly store: StoreFacts;
+  /** The file that the user can edit. */
+  readonly file: string;
   /** The positions of those that take calls. */
   readonly nodes: readonly number[];
-  readonly machines: Pick<Machines, "names" | "pause" | "resume" | "kill" | "start">;
+  readonly machines: Pick<Machines, "names" | "pause" | "resume" | "kill">;
   readonly nowMs: () => number;
 }
 
@@ -35,36 +38,46 @@ const signalMs = 20;
 /** An error may quote the whole value. */
 const errorLengthMax = 120;
 
-/** Returns only what the file is not fit for. It may leave all nodes killed. */
-export function* studyData(
-  world: StudiedWorld,
-): Work<Pick<Baseline, "itemBytesMax" | "damagedItem" | "refusedValue" | "withoutDeletes">> {
+interface Study {
+  /** What the later runs must leave out. */
+  readonly learned: Pick<Baseline, "itemBytesMax" | "refusedValue" | "withoutDeletes">;
+  readonly doubts: readonly Untested[];
+}
+
+/** It may leave all nodes killed. */
+export function* studyData(world: StudiedWorld): Work<Study> {
   const ofItems = yield* studyItems(world);
   const refusedValue = yield* refusalOfLargestValue(world);
-  const withoutDeletes = canDelete(world.store) ? yield* whyNoDeletes(world) : undefined;
+  const ofDeletes = canDelete(world.store) ? yield* studyDeletes(world) : undefined;
   return {
-    ...ofItems,
-    ...(refusedValue && { refusedValue }),
-    ...(withoutDeletes && { withoutDeletes }),
+    learned: { ...ofItems.learned, ...(refusedValue && { refusedValue }), ...ofDeletes?.learned },
+    doubts: [...ofItems.doubts, ...(ofDeletes?.doubts ?? [])],
   };
 }
 
-function* studyItems(world: StudiedWorld): Work<Pick<Baseline, "itemBytesMax" | "damagedItem">> {
-  const { store } = world;
+/** A refusal is an honest answer, so only the damage of an acknowledged item is a doubt. */
+function* studyItems(world: StudiedWorld): Work<Study> {
+  const { store, file } = world;
   const stated = itemBytesMaxOf(store);
-  if (stated === 0) return {};
-  const { isKept, damagedItem } = yield* tryItem(world, stated);
-  if (isKept) return {};
-  const isPromised = store.limits?.valueBytesMax !== undefined && !store.limitsOnlyKeys;
-  if (damagedItem !== undefined && isPromised) return { damagedItem };
-  const keepsUsual = stated > usualItemBytes && (yield* tryItem(world, usualItemBytes)).isKept;
-  return { itemBytesMax: keepsUsual ? usualItemBytes : 0 };
+  const first = stated === 0 ? undefined : yield* tryItem(world, stated);
+  if (first === undefined || first.isKept) return { learned: {}, doubts: [] };
+  const usual = stated > usualItemBytes ? yield* tryItem(world, usualItemBytes) : first;
+  const { damagedItem } = store.limitsOnlyKeys || first.damagedItem === undefined ? usual : first;
+  const remedy = `if it cannot keep such items, lower limits.valueBytesMax, or write except: { "large-items": "the reason" } in ${file}`;
+  const reason = `the server has acknowledged it, but a read returned ${damagedItem}; ${remedy}`;
+  return {
+    learned: { itemBytesMax: usual.isKept ? usualItemBytes : 0 },
+    doubts: damagedItem === undefined ? [] : [doubtOf("a large item is damaged even without faults", reason)],
+  };
 }
 
-function* tryItem(
-  world: StudiedWorld,
-  bytes: number,
-): Work<{ readonly isKept: boolean; readonly damagedItem?: string | undefined }> {
+interface TriedItem {
+  readonly isKept: boolean;
+  /** What a read has shown of it, if its write has succeeded. */
+  readonly damagedItem?: string;
+}
+
+function* tryItem(world: StudiedWorld, bytes: number): Work<TriedItem> {
   const itemName = largeName("i", 0, bytes);
   const item = wholeValue(itemName);
   for (const { name, itemProbeOf } of storeWorkloads.filter((it) => isOffered(it, world.store))) {
@@ -78,8 +91,9 @@ function* tryItem(
       shown ??= itemsIn(value).find((it) => it.startsWith(itemName));
       return itemsIn(value).includes(item);
     };
-    if (!(yield* succeeds(world, write, isAny, 0)) || !(yield* succeeds(world, read, isIn)))
-      return { isKept: false, damagedItem: shown && namedValue(shown) };
+    if (!(yield* succeeds(world, write, isAny, 0))) return { isKept: false };
+    if (!(yield* succeeds(world, read, isIn)))
+      return { isKept: false, damagedItem: shown === undefined ? "no such item" : `"${namedValue(shown)}"` };
   }
   return { isKept: true };
 }
@@ -101,7 +115,21 @@ function* refusalOfLargestValue(world: StudiedWorld): Work<string | undefined> {
   return (yield* succeeds(world, write, isAny)) ? undefined : [...errors].join(", ");
 }
 
-function* whyNoDeletes(world: StudiedWorld): Work<string | undefined> {
+function* studyDeletes(world: StudiedWorld): Work<Study | undefined> {
+  const problem = yield* problemOfDeletes(world);
+  if (problem === undefined) return undefined;
+  const remedy = `if remove serves only for cleaning up, write except: { deletes: "the reason" } in ${world.file}`;
+  return {
+    // The search keeps its deletes if it can prove the problem, and then reports it with a plan.
+    learned: problem === keptAtOnce || problem === keptForGood ? {} : { withoutDeletes: problem },
+    doubts: [doubtOf("deletes fail even without faults", `${problem}; ${remedy}`)],
+  };
+}
+
+const keptAtOnce = "read returned a value right after remove";
+const keptForGood = "read did not return undefined after remove";
+
+function* problemOfDeletes(world: StudiedWorld): Work<string | undefined> {
   let remover: number | undefined;
   // A node that takes no writes may refuse the call, but it must not pretend to succeed.
   for (const node of world.nodes) {
@@ -114,31 +142,10 @@ function* whyNoDeletes(world: StudiedWorld): Work<string | undefined> {
     if (!isTrue(result)) continue;
     remover = node;
     const problem = yield* problemAfterDelete(world, node, key);
-    if (problem === undefined) continue;
-    if (!(yield* vanishesAtRestart(world, key))) return problem;
-    // The search keeps its deletes, and reports the stale reads with a plan.
-    break;
+    if (problem !== undefined) return problem;
   }
   if (remover === undefined) return "remove failed at each node";
   return (yield* problemWithoutPeers(world, remover)) ?? (yield* problemWithoutNodes(world, remover));
-}
-
-/**
- * Whether reads keep returning a removed key, but only until a restart. The file's `remove` has then deleted it, and the
- * server has kept it in its memory. Another key must survive that restart, because a store may lose all of them.
- */
-function* vanishesAtRestart(world: StudiedWorld, key: string): Work<boolean> {
-  const { machines, store } = world;
-  const [kept, limitMs] = [`${key}kept`, progressMsOf(store)];
-  const shows = (own: string, value: string | undefined, withinMs?: number) =>
-    succeeds(world, readOf(own), (it) => it === value, withinMs);
-  if (!survives(store, "kill") || !(yield* succeeds(world, creationOf(kept, "v1", store), isAny))) return false;
-  // A function for cleaning up may have its effect later.
-  yield* sleep(world.later, 1_000 + 2 * failoverMsOf(store));
-  if (!(yield* shows(key, "v1", 0))) return false;
-  yield* machines.kill(machines.names);
-  yield* machines.start(machines.names, { isHealing: false });
-  return (yield* shows(kept, "v1", limitMs)) && (yield* shows(key, undefined));
 }
 
 /** A function for cleaning up may ignore an answer that reports an error. A node without its peers gives such answers. */
@@ -162,9 +169,9 @@ function* problemAfterDelete(world: StudiedWorld, node: number, key: string): Wo
   const isMissing = (value: unknown): boolean => value === undefined;
   for (const reader of promises.includes("linearizable-reads") ? world.nodes : []) {
     const result = yield* attempt(world, reader, readOf(key));
-    if ("value" in result && !isMissing(result.value)) return "read returned a value right after remove";
+    if ("value" in result && !isMissing(result.value)) return keptAtOnce;
   }
-  if (!(yield* succeeds(world, readOf(key), isMissing))) return "read did not return undefined after remove";
+  if (!(yield* succeeds(world, readOf(key), isMissing))) return keptForGood;
   for (const missing of [key, `${key}never`]) {
     if (isMistake(yield* attempt(world, node, removalOf(missing))))
       return "remove has a mistake in its code for a missing key";

@@ -113,6 +113,7 @@ const storeShape = objectOf(
     go: goPackages,
     inProcess: trueOrFalse,
     absent: listOf(name),
+    allowErrors: listOf(name),
     ...Object.fromEntries(storeFunctions.filter(isOfFile).map((each) => [each, aFunction])),
     ...workloadFields,
     ...contractFields,

@@ -22,7 +22,11 @@ interface OperationsWorld extends CallingWorld {
 export const operationMsOf = (store: StoreFacts): number => callMsOf(store.limits) + 3 * failoverMsOf(store);
 
 /** Returns undefined if the store has none. */
-export function storeOperations(store: StoreFacts, world: OperationsWorld): Operations | undefined {
+export function storeOperations(
+  store: StoreFacts,
+  world: OperationsWorld,
+  onUnrestored: (node: string, error: string) => void,
+): Operations | undefined {
   if (store.operations === undefined) return undefined;
   const { names, nowMs, later } = world;
   const limitMs = operationMsOf(store);
@@ -55,7 +59,9 @@ export function storeOperations(store: StoreFacts, world: OperationsWorld): Oper
       for (const name of store.has.includes("restore") ? [...used] : []) {
         const error = yield* restore(name, untilMs);
         const problem = `restore never succeeded at ${name}, so the file may be to blame if that node does not serve`;
-        if (error !== undefined) onFailure(name, skipped(`${problem}: ${error}`, [name]));
+        if (error === undefined) continue;
+        onFailure(name, skipped(`${problem}: ${error}`, [name]));
+        onUnrestored(name, error);
       }
     },
   };

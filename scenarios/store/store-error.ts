@@ -15,6 +15,8 @@ export interface StoreError {
   readonly isMistake: boolean;
   /** The mistake is a result of a wrong type. It is a failure of the file only until the run begins: see wrong-results.ts. */
   readonly isWrongResult?: true;
+  /** The function has got an answer, and its assertion has failed on it, or it could not decode it. */
+  readonly rejects?: "assertion" | "syntax";
 }
 
 export interface StoreSource {
@@ -33,6 +35,13 @@ export const plainError = (method: string, message: string): StoreError => ({
   isMistake: false,
 });
 
+/** By the name of an error. `JSON.parse` throws a SyntaxError, and a read beyond the end of a buffer a RangeError. */
+const rejections = new Map<string, StoreError["rejects"]>([
+  ["AssertionError", "assertion"],
+  ["SyntaxError", "syntax"],
+  ["RangeError", "syntax"],
+]);
+
 /** @param store its `isNotDone` decides whether the call had no effect. Absent: that is unknown */
 export function errorOf(method: string, thrown: unknown, store?: Pick<Store, "isNotDone">): StoreError {
   // Some clients throw objects that are no errors.
@@ -47,7 +56,9 @@ export function errorOf(method: string, thrown: unknown, store?: Pick<Store, "is
     isMistake: isOfCode && error.cause === undefined,
   };
   try {
-    return { ...described, isNotDone: store?.isNotDone?.(error) === true };
+    const isNotDone = store?.isNotDone?.(error) === true;
+    const rejects = isNotDone ? undefined : rejections.get(error.name);
+    return { ...described, isNotDone, ...(rejects && { rejects }) };
   } catch (own) {
     return { ...errorOf("isNotDone", own), isMistake: true };
   }

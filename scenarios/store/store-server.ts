@@ -9,6 +9,7 @@ import { exitsPart } from "../drive/checks/crashes.ts";
 import type { Lack } from "../drive/checks/row.ts";
 import { checkNamed } from "../drive/checks/table.ts";
 import type { MemberClient } from "../drive/clients/member-client.ts";
+import { type AllowedErrors, doubtOfError } from "../drive/excuses/allowed-errors.ts";
 import type { Machines, Operations } from "../drive/machines.ts";
 import type { Server } from "../drive/server.ts";
 import { all, ready, sleep, type Work } from "../drive/work.ts";
@@ -17,7 +18,7 @@ import type { HistoryEvent } from "../history/history.ts";
 import { machineVersionOf } from "../plan/machine-version.ts";
 import type { Baseline, Plan, PlannedOperation } from "../plan/plan.ts";
 import { callMsOf, type FinalReads } from "../session/final.ts";
-import { failoverGaps } from "./baseline.ts";
+import { doubtOfVoters, failoverGaps } from "./baseline.ts";
 import { exceptionsOf, excepts, survives } from "./contract.ts";
 import { dataGapsOf } from "./data-limits.ts";
 import { studyData } from "./data-study.ts";
@@ -74,15 +75,24 @@ export class StoreServer implements Server {
   readonly store: StoreFacts;
   readonly states: NonNullable<Server["states"]>;
   readonly ownCheck: WrongResults;
+  readonly allowedErrors: AllowedErrors;
   baseline: Baseline | undefined;
   readonly #world: StoreWorld;
   readonly #clients: readonly MemberClient[];
   readonly #probeKey: string;
+  readonly #ofStudy: Untested[] = [];
+  /** By node: the last error of a `restore` that has never succeeded. */
+  readonly #unrestored = new Map<string, string>();
   #writes = 0;
   #lastLeader: string | undefined;
 
   constructor(store: StoreFacts, given: StoreWorld) {
-    this.ownCheck = new WrongResults(editableFileOf(given.file.name));
+    const file = editableFileOf(given.file.name);
+    this.ownCheck = new WrongResults(file);
+    this.allowedErrors = {
+      allows: (message) => store.allowErrors?.some((words) => message.includes(words)) === true,
+      lineFor: (words) => `write allowErrors: [${JSON.stringify(words)}] in ${file}`,
+    };
     const world = { ...given, call: this.ownCheck.watching(given.call, given.names) };
     const { names, call, keyOf = (key) => key } = world;
     this.store = store;
@@ -96,7 +106,7 @@ export class StoreServer implements Server {
     this.calledNames = names.filter((_, node) => takesCalls(store, node));
     const likelyLeader = (): number => Math.max(0, this.calledNames.indexOf(this.#lastLeader ?? ""));
     this.finalReads = { keyByKey: store, readsAt: store.readsAt, callMs: store.limits?.callMs, likelyLeader };
-    this.operations = storeOperations(store, world);
+    this.operations = storeOperations(store, world, (node, error) => this.#unrestored.set(node, error));
     this.writer = new StoreWriter(store, world, (node) => this.#writeAt(node, 1));
     this.progressWrite = progressWritesOf(store, world.random.fork("progress"));
     this.exceptions = [
@@ -154,10 +164,30 @@ export class StoreServer implements Server {
     const boundMs = progressMsOf(this.store);
     const withoutFailover = yield* whyNoFailover({ ...this.#world, server: this.audited, machines, boundMs });
     if (withoutFailover !== undefined) this.baseline = { ...this.baseline, withoutFailover };
+    if (withoutFailover === "nonVoters") this.#ofStudy.push(doubtOfVoters);
     // Further calls would change the digest of a trial that was recorded on an earlier machine.
     if (plan.store !== undefined && machineVersionOf(plan) < 3) return;
-    const unfit = yield* studyData({ ...this.#world, store: this.store, nodes: this.#called, machines });
-    if (Object.keys(unfit).length > 0) this.baseline = { ...this.baseline, ...unfit };
+    const file = editableFileOf(this.#world.file.name);
+    const { learned, doubts } = yield* studyData({
+      ...this.#world,
+      file,
+      store: this.store,
+      nodes: this.#called,
+      machines,
+    });
+    if (Object.keys(learned).length > 0) this.baseline = { ...this.baseline, ...learned };
+    this.#ofStudy.push(...doubts);
+  }
+
+  doubtsAfter(history: readonly HistoryEvent[]): readonly Untested[] {
+    // A node that was damaged or has ended for good may refuse all calls.
+    const isBroken = (node: string): boolean =>
+      !this.#world.isRunning(this.names.indexOf(node)) ||
+      history.some((it) => it.type === "fault" && it.fault === "damageDisk" && it.members.includes(node));
+    const ofRestore = [...this.#unrestored].flatMap(([node, error]) =>
+      isBroken(node) ? [] : doubtOfError("restore", error, `it never succeeds at ${node} after all faults have ended`),
+    );
+    return [...this.#ofStudy, ...this.ownCheck.doubts(history), ...ofRestore];
   }
 
   /** It asks repeatedly, because the checks of the run have reset the connections in the pools of the clients. */

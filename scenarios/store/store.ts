@@ -128,6 +128,8 @@ export interface Store<Port extends string = string, Client = unknown, State = u
    * excuses no failure. A folder stands for all files in it.
    */
   readonly absent?: readonly string[];
+  /** Words of the errors that are harmless. An error with one of these texts is no doubt. It can still be a violation. */
+  readonly allowErrors?: readonly string[];
 
   /** Fills the node's directory before its first start. These files count as synced. */
   prepare?(node: StoreNode<Port>, nodes: StoreNodes<Port>): Awaitable<unknown>;

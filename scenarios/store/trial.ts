@@ -1,7 +1,7 @@
 /*
- * The run without faults that precedes the drills of a store. If it breaks a check, the file is wrong: its client, or
- * its promises. Every later run would repeat that failure, and blame the faults for it. The trial must also show that
- * each call has its effect, because no check can fail on a store whose reads never see a write.
+ * The run without faults that precedes all other runs of a store. If it breaks a check or has a doubt, that is the first
+ * finding of the command. But the trial must show that each call has its effect, or else the file is wrong: no check can
+ * fail on a store whose reads never see a write.
  *
  * - `read`, or else `compareAndSet`, sees a value of each function that writes, and sees a key's value change.
  * - `compareAndSet` returns `true` at least once, and `false` or "stale" at least once.
@@ -12,9 +12,9 @@
 import { assert } from "../../core/index.ts";
 import { budgetsCheck } from "../budget/excess.ts";
 import { checkRun } from "../check/check-run.ts";
-import type { CheckResult } from "../check/verdict.ts";
 import { callsOf } from "../check/workload-calls.ts";
 import { checkNamed } from "../drive/checks/table.ts";
+import { doubtsCheck } from "../findings/run-verdict.ts";
 import { generatePlan } from "../generate/generate-plan.ts";
 import { compileHistory } from "../history/compile-history.ts";
 import type { HistoryEvent } from "../history/history.ts";
@@ -30,7 +30,7 @@ import { compareAndSet, storeLoad } from "./search/store-load.ts";
 import { failoverMsOf, storeScenario } from "./search/store-scenario.ts";
 import { builtInStores } from "./store-name.ts";
 import { planOnStore, type RandomOf } from "./store-plan.ts";
-import { resultTypesCheck } from "./wrong-results.ts";
+import { wrongTypeRule } from "./wrong-results.ts";
 
 export interface Trial {
   /** The second is longer. It runs only if the first has shown too little. */
@@ -41,7 +41,7 @@ export interface Trial {
   judge(run: Pick<RunResult, "plan" | "history" | "checks" | "baseline">): TrialFinding | undefined;
 }
 
-/** The command goes on only after a warning: its violation, if any, counts as a finding. `needsTime`: a longer run may not have the problem. */
+/** The command goes on only after a warning: its violation or doubt, if any, counts as a finding. `needsTime`: a longer run may not have the problem. */
 export type TrialFinding =
   | { readonly problem: string; readonly needsTime?: true }
   | { readonly undecided: string }
@@ -74,7 +74,7 @@ export function trialOf(
         : `${name} is slow, but not stuck, so its runs get ${limits}; a drill needs that in the file`;
     },
     judge({ checks, history, plan, baseline }) {
-      const wrongResult = checks.find((it) => it.name === resultTypesCheck)?.violations[0];
+      const wrongResult = checks.flatMap(({ violations }) => violations).find(({ rule }) => rule === wrongTypeRule);
       if (wrongResult !== undefined) return { problem: `${name}: ${wrongResult.message}` };
       if (hasCrashed({ checks })) return { warning: `a node of ${target} crashes even without faults` };
       const excess = checks.find((it) => it.name === budgetsCheck && it.verdict === "unknown");
@@ -87,43 +87,40 @@ export function trialOf(
         };
       }
       const violated = checks.filter(({ verdict }) => verdict === "violated");
-      const ofServer = violated.find(isOfServer);
-      const [broken, ...others] = violated.filter((check) => !isOfServer(check));
-      // A sole node has no replica that could lag. There, an old value shows a lost write or a cache of the client.
-      const isOfReads =
-        store.nodes > 1 &&
-        broken?.name === "linearizable" &&
-        others.length === 0 &&
-        checkRun(history.map(withStaleReads), { ...plan, checks: ["linearizable", "serializable"] }).every(
-          ({ verdict }) => verdict === "holds",
-        );
-      if (broken !== undefined && !isOfReads) {
-        const problem = `${target} breaks the check ${broken.name} without any fault; if its calls and its promises are right, this is a bug of the server`;
-        const details = [broken.detail, ...others.map((other) => `also ${other.name}: ${other.detail}`)];
-        return { problem: [problem, ...details].join("\n  ") };
-      }
-      if (baseline?.damagedItem !== undefined) {
-        return {
-          problem: `${name} allows values of ${store.limits?.valueBytesMax} bytes, but an acknowledged item came back as "${baseline.damagedItem}". If the file is right, this is a bug of the server; otherwise lower valueBytesMax, or name "large-items" in except`,
-        };
-      }
+      const details = violated.map((check) => `\n  ${check.name}: ${check.detail}`).join("");
+      if (violated.some((check) => check.name === "members-stay-up"))
+        return { problem: `a node of ${target} ends without any fault; correct start, or repair the server${details}` };
       const calls = compileHistory(history);
       const [missing] = workloadsOf(store).flatMap((it) => it.missingEffectOf?.(callsOf(calls, it), store) ?? []);
-      if (missing !== undefined) return { problem: `${name}: ${missing}`, needsTime: true };
+      // The checks of the nodes do not depend on the calls of the file.
+      if (missing !== undefined && !violated.some((check) => checkNamed(check.name)?.isOfServer))
+        return { problem: `${name}: ${missing}${details}`, ...(violated.length === 0 && { needsTime: true }) };
       if (promisesUnseenOrder(store)) {
         return {
           problem: `${name} promises "linearizable-writes", but none of its answers shows their order; add compareAndSet, also promise "linearizable-reads", or remove that promise`,
         };
       }
-      const open = checks.find(({ verdict }) => verdict === "unknown");
-      if (open !== undefined) {
+      const [broken] = violated;
+      const unknown = checks.filter(({ verdict }) => verdict === "unknown");
+      const open = unknown.find((check) => check.name !== doubtsCheck);
+      if (broken === undefined && open !== undefined) {
         return { undecided: `the check ${open.name} of ${name} is undecided without any fault\n  ${open.detail}` };
       }
+      // A sole node has no replica that could lag. There, an old value shows a lost write or a cache of the client.
+      const isOfReads =
+        store.nodes > 1 &&
+        broken?.name === "linearizable" &&
+        checkRun(history.map(withStaleReads), { ...plan, checks: ["linearizable", "serializable"] }).every(
+          ({ verdict }) => verdict === "holds",
+        );
       const isBuiltIn = builtInStores.includes(name.replace(/[:@].*/s, ""));
-      const remedy = isBuiltIn ? "" : '; correct its read, or remove "linearizable-reads" from its promises';
-      const ofChecks = isOfReads
-        ? `${target} has stale reads even without faults${remedy}`
-        : ofServer && `${target} breaks the check ${ofServer.name} even without faults`;
+      const remedy = isOfReads
+        ? '; correct its read, or remove "linearizable-reads" from its promises'
+        : "; if the steps show no bug of the server, correct the calls or the promises of the file";
+      const isOfFile = !isBuiltIn && broken !== undefined && !checkNamed(broken.name)?.isOfServer;
+      const deed = isOfReads ? "has stale reads" : broken ? `breaks the check ${broken.name}` : "has a doubt";
+      const ofChecks =
+        broken || unknown.length > 0 ? `${target} ${deed} even without faults${isOfFile ? remedy : ""}` : undefined;
       // The search keeps its sizes, because smaller values would hide a server that hangs on a large one.
       const ofSize =
         baseline?.refusedValue &&
@@ -136,11 +133,6 @@ export function trialOf(
 
 const measuredLimits = ["callMs", "startMs"] as const;
 const trialScenario = "store-trial";
-
-/** Anomalies of isolation need only concurrency. If a weaker level holds, the file's transactions work. */
-const isOfServer = ({ name, violations }: CheckResult): boolean =>
-  checkNamed(name)?.isOfServer === true ||
-  violations.some(({ levels }) => levels !== undefined && levels.meets.length > 0);
 
 /** Whether this is the run of a trial, which has no faults. */
 export const isTrial = ({ scenario }: Pick<RunResult, "scenario">): boolean => scenario === trialScenario;

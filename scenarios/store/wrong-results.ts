@@ -1,27 +1,46 @@
 /*
- * The check `result-types`. Once a run has begun, a result of a wrong type can come from a bug of the server as well as
- * from a mistake in the store file. So it is a finding that names both, and the call has an unknown outcome.
+ * The answers that the functions of a store file reject. Once a run has begun, a result of a wrong type or a failed assertion
+ * can come from a bug of the server as well as from a mistake in the file. So it violates the check `result-types`, whose
+ * advice names both, and the call has an unknown outcome.
+ *
+ * An answer that cannot be decoded proves less: a kill can cut an answer without a length. Without such a fault it is a doubt.
  */
 
 import { type CheckResult, resultOf, type Violation } from "../check/verdict.ts";
+import { doubtOfError } from "../drive/excuses/allowed-errors.ts";
+import { faultPeriodsOf } from "../findings/fault-periods.ts";
+import type { Untested } from "../findings/untested.ts";
 import type { HistoryEvent } from "../history/history.ts";
+import { isRepairName } from "../plan/faults.ts";
+import { workloadMethods } from "../workload/index.ts";
 import type { StoreCall } from "./store-calls.ts";
 import type { StoreError } from "./store-error.ts";
 import { storeFunctions } from "./store-functions.ts";
 
 export const resultTypesCheck = "result-types";
+export const wrongTypeRule = "wrong-result-type";
 
 interface WrongResult {
   readonly error: StoreError;
   readonly node: string;
   readonly args: readonly unknown[];
+  readonly beganMs: number;
   readonly atMs: number;
 }
 
+/** The other functions, such as `isReady` and the conditions, may throw anything while they wait for a node. */
+const dataMethods: ReadonlySet<string> = new Set(workloadMethods.filter((method) => method !== "afterHealing"));
+/** A drill records a fault when it is complete. */
+const recordedWithinMs = 500;
+/** A client that reads to the end of its connection gets this if a node gives up on a call, during a fault or soon after. */
+const emptyAnswer = /^Unexpected end of JSON input/;
+const closesWithinMs = 5_000;
+
 /** One for each run. */
 export class WrongResults {
-  /** By function: the first one. */
+  /** By function and kind: the first one. */
   readonly #found = new Map<string, WrongResult>();
+  readonly #undecoded: WrongResult[] = [];
   readonly #file: string;
   #nowMs: (() => number) | undefined;
 
@@ -37,10 +56,13 @@ export class WrongResults {
   /** Returns a function that makes the same calls, and notes their wrong results, also after their timeouts. */
   watching(call: StoreCall, names: readonly string[]): StoreCall {
     return (method, node, args, done) => {
+      const beganMs = this.#nowMs?.() ?? 0;
       const note = (error: StoreError): void => {
-        const isWrong = error.isWrongResult && !storeFunctions[method].allowsMistakes;
-        if (isWrong && this.#nowMs !== undefined && !this.#found.has(method))
-          this.#found.set(method, { error, node: names[node] ?? "", args, atMs: this.#nowMs() });
+        if (this.#nowMs === undefined || storeFunctions[method].allowsMistakes) return;
+        const rejects = dataMethods.has(error.in) ? error.rejects : undefined;
+        const wrong = { error, node: names[node] ?? "", args, beganMs, atMs: this.#nowMs() };
+        if (rejects === "syntax") this.#undecoded.push(wrong);
+        else if (error.isWrongResult || rejects) this.#found.getOrInsert(`${method} ${rejects}`, wrong);
       };
       const noteAndPass: typeof done = (result) => {
         if ("error" in result) note(result.error);
@@ -55,7 +77,31 @@ export class WrongResults {
     const violations = Array.from(this.#found.values(), (found) => violationOf(found, history, this.#file));
     return violations.length === 0 ? [] : [resultOf(resultTypesCheck, violations, violations.length, "")];
   }
+
+  /** For the answers that a function could not decode, and that no fault can have cut. */
+  doubts(history: readonly HistoryEvent[]): Untested[] {
+    if (this.#undecoded.length === 0) return [];
+    const cuts = history.flatMap(cutMsOf).map((atMs) => ({ fromMs: atMs, toMs: atMs }));
+    const periods = [...cuts, ...faultPeriodsOf(history)].map((it) => ({ ...it, toMs: it.toMs + closesWithinMs }));
+    const unexplained = this.#undecoded.filter(
+      ({ error, beganMs, atMs }) =>
+        !(emptyAnswer.test(error.message) ? periods : cuts).some(
+          ({ fromMs, toMs }) => toMs >= beganMs && fromMs <= atMs + recordedWithinMs,
+        ),
+    );
+    return unexplained.map(({ error, node }) => ({
+      ...doubtOfError(error.in, error.message, `no fault explains that for its call at ${node}`),
+      // A message can quote the answer, so each run would have doubts of its own.
+      name: `${error.in} cannot decode an answer`,
+    }));
+  }
 }
+
+const cutMsOf = (event: HistoryEvent): number | [] =>
+  (event.type === "life" && event.event === "ended") ||
+  (event.type === "fault" && event.result === "done" && !isRepairName(event.fault))
+    ? event.atMs
+    : [];
 
 function violationOf(
   { error, node, args, atMs }: WrongResult,
@@ -66,9 +112,12 @@ function violationOf(
   // The history lacks the calls of the checks, such as `isLeader`.
   const end = history.find((it) => it.type === "return" && it.outcome === "unknown" && it.error === message);
   const call = `${error.in}(${args.map(argumentText).join(", ")})`;
+  const [rule, deed] = error.rejects
+    ? ["answer-breaks-assertion", "breaks an assertion of the store file"]
+    : [wrongTypeRule, "has a result of a wrong type"];
   return {
-    rule: "wrong-result-type",
-    text: `${call} at ${node} has a result of a wrong type: ${error.message}`,
+    rule,
+    text: `${call} at ${node} ${deed}: ${error.message.replace(/\s+/g, " ").trim()}`,
     ...{ calls: end?.type === "return" ? [end.id] : [], watches: [], member: node, atMs, message },
     identity: error.in,
     remedy: `either the server has answered wrongly, or ${error.in} in ${file} does not handle this answer; if the answer means that the call has failed, throw an Error`,

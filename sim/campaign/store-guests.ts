@@ -58,8 +58,7 @@ interface StoreOrder extends Pick<StoredScript, "compiledFiles"> {
   readonly nodes: readonly PreparedNode[];
 }
 
-interface StoreGuests
-  extends Pick<StoredScript, "untested" | "ownPaths" | "inputs" | "sources" | "scripts" | "compiledFiles"> {
+interface StoreGuests extends Pick<StoredScript, "untested" | "ownPaths" | "sources" | "scripts" | "compiledFiles"> {
   readonly builds: readonly Build[];
   /** Absent: the nodes run as WebAssembly, or as `scripts`. */
   readonly native?: NativePrograms;
@@ -106,12 +105,7 @@ export async function guestsOfStore(order: StoreOrder, kind: GuestChoice): Promi
     const builds = built.map(buildOf);
     const programs = { builds, isNative: false, machine, budgetTerms: termsOfStore(facts.limits, name) };
     initialized(nodes, programs, name);
-    return {
-      builds,
-      untested: built.flatMap((each) => each.untested),
-      inputs: hashOfInputs(order, programs),
-      sources: [],
-    };
+    return { builds, untested: built.flatMap((each) => each.untested), sources: [] };
   } catch (error) {
     if (kind === "wasm" || !(error instanceof NoWebAssembly)) throw error;
     return nativeGuests(order, withoutWebAssembly(name, error.reason));
@@ -135,9 +129,7 @@ async function scriptGuests(order: StoreOrder, kind: Exclude<GuestChoice, "wasm"
     const loss = `${checks.join("")}the fault lateFileCalls and the JavaScript debugger of --debug`;
     return { ...(await compiledGuests(order, { why, loss })), need };
   }
-  const ofNodes = nodes.map((node) => inputsOf({ builds: [], isNative: false, machine }, node.commands, node.files));
-  const inputs = hashOf(JSON.stringify([facts, ofNodes, ownBuildFiles(), process.version]));
-  return { builds: [], untested: [withoutStalls], inputs, sources: [], scripts: await scriptsOf(nodes, machine) };
+  return { builds: [], untested: [withoutStalls], sources: [], scripts: await scriptsOf(nodes, machine) };
 }
 
 /** The need of a real process that the file shows without a run. */
@@ -185,7 +177,7 @@ async function nativeGuests(order: StoreOrder, fallback?: Fallback): Promise<Sto
       sources: [...ofVersion, ...loaded.sources, ...usedAs("read", ownBuildFiles())],
     };
   });
-  return { builds, untested: [], ...value, inputs, sources };
+  return { builds, untested: [], ...value, sources };
 }
 
 /** The hash of the file is not enough, because it may compute its commands from variables or other files. */

@@ -161,12 +161,11 @@ class Simulation {
   }
 
   async #runTrial(): Promise<WarnedTrial | undefined> {
-    const { guest: given, mode, flags } = this.#campaign;
+    const { guest: given, flags } = this.#campaign;
     if (given === undefined) return undefined;
     const { guest, warned } = await tryTarget(given, {
       pool: this.#pool,
       world: this.#world,
-      isForced: mode.verify,
       fallBack: flags.guest === undefined ? (target, need) => storeTargetOf(target, { need }) : undefined,
     });
     this.#campaign = { ...this.#campaign, guest };

@@ -1,21 +1,19 @@
 /*
  * The trial of a simulated store. It runs twice, so that a server whose runs do not repeat says so before the search.
- * The cache keeps the outcome until the store file, a file that the nodes have read, or Faultline itself changes.
+ * The cache keeps only the digest, so the run of an earlier command can stand for the second one.
  * If nodes in the simulator's process turn out to need a real one, the trial begins again with native guests.
  */
 
 import { assert } from "../../core/index.ts";
 import { reportLineOf, runTrial, type TriedRun, type WarnedTrial } from "../../reports/campaign/trial.ts";
-import { ownBuildFiles } from "../../reports/cli/bundles.ts";
 import { UsageError } from "../../reports/exit-code.ts";
 import { amountText, durationText } from "../../reports/html.ts";
 import { hasExceededBudget } from "../../scenarios/budget/excess.ts";
 import { runCompleteCheck } from "../../scenarios/check/verdict.ts";
-import type { Baseline, Plan } from "../../scenarios/plan/plan.ts";
+import type { Plan } from "../../scenarios/plan/plan.ts";
 import type { RunResult } from "../../scenarios/run.ts";
 import { hasCrashed } from "../../scenarios/store/trial.ts";
 import type { Pool } from "../campaign/pool.ts";
-import { usedAs } from "../guest/native/files/host-files.ts";
 import { Remembered } from "../guest/servers/store/remembered.ts";
 import { keptScript } from "../guest/servers/store/store-script.ts";
 import { subjectOf } from "../guest/subject-of.ts";
@@ -27,8 +25,6 @@ import type { SimulatedWorld } from "./simulated-world.ts";
 export interface TrialMeans {
   readonly pool: Pool;
   readonly world: SimulatedWorld;
-  /** Ignores a remembered outcome. */
-  readonly isForced: boolean;
   /** Provides the same target as native guests. Undefined: the user has chosen the kind of guest. @throws UsageError */
   readonly fallBack: ((target: string, need: string) => Promise<GuestTarget>) | undefined;
 }
@@ -39,11 +35,7 @@ export interface TriedTarget {
   readonly warned?: WarnedTrial | undefined;
 }
 
-interface Outcome {
-  readonly baseline: Baseline | undefined;
-  /** A trial with a warning runs again in each command, which must report its finding. */
-  readonly hasWarned: boolean;
-  readonly cost: string;
+interface Comparison {
   /** How the two runs differ. Undefined: they are equal. */
   readonly difference: string | undefined;
 }
@@ -54,13 +46,7 @@ const tell = (line: string): void => void process.stderr.write(`${line}\n`);
 /** @throws UsageError if the store file is to blame */
 export async function tryTarget(given: GuestTarget, means: TrialMeans): Promise<TriedTarget> {
   if (given.store === undefined) return { guest: given };
-  const { inputs, sources, target } = keptScript(given.store).stored;
-  const memory = new Remembered<Outcome>("trial", [given, inputs]);
-  const known = means.isForced ? undefined : memory.recall()?.value;
-  if (known?.hasWarned === false) {
-    tell(`baseline ${target} has passed its run without faults before, and has not changed since\n${known.cost}`);
-    return { guest: withOutcome(given, known) };
-  }
+  const { target } = keptScript(given.store).stored;
   const { guest, warned, run } = await tryWithLimits(given, means);
   if (run === undefined) return { guest };
   const need = needOf(run);
@@ -69,14 +55,11 @@ export async function tryTarget(given: GuestTarget, means: TrialMeans): Promise<
     if (run.unmetNeed?.isUnproven && tried.warned?.run.operations === 0) await refuseNative(target, tried.warned);
     return tried;
   }
-  const cost = costLine(guest, run);
-  tell(cost);
-  const compared = known ?? (await compareWithSecond(run, means.pool));
-  if (compared === undefined) return { guest, warned };
-  const { difference } = compared;
-  const value = { baseline: guest.store?.baseline, hasWarned: warned !== undefined, cost, difference };
-  memory.store({ value, sources: [...sources, ...(run.sources ?? []), ...usedAs("read", ownBuildFiles())] });
-  return { guest: withOutcome(given, value), warned };
+  tell(costLine(guest, run));
+  const difference = (await compareWithSecond(run, means.pool))?.difference;
+  if (difference === undefined) return { guest, warned };
+  tell(`faultline: the runs of ${subjectOf(guest).name} do not repeat, so a replay may miss a failure: ${difference}`);
+  return { guest: afterTrial(guest, { ...guest.store?.baseline, doesNotRepeat: true }), warned };
 }
 
 /**
@@ -96,12 +79,6 @@ async function refuseNative(target: string, crashed: WarnedTrial): Promise<never
   const problem = `${target} does not start as a native guest either, so it has an ordinary bug; repair that first`;
   const details = crashed.run.checks.flatMap(({ verdict, detail }) => (verdict === "violated" ? `  ${detail}` : []));
   throw new UsageError([problem, ...details, await reportLineOf(crashed)].join("\n"));
-}
-
-function withOutcome(guest: GuestTarget, { baseline, difference }: Outcome): GuestTarget {
-  if (difference === undefined) return afterTrial(guest, baseline);
-  tell(`faultline: the runs of ${subjectOf(guest).name} do not repeat, so a replay may miss a failure: ${difference}`);
-  return afterTrial(guest, { ...baseline, doesNotRepeat: true });
 }
 
 /** @returns also the last run, unless Ctrl-C has ended it */
@@ -139,12 +116,12 @@ async function tryWithLimits(
 }
 
 /** Returns undefined after Ctrl-C. Only runs that differ pay for the comparison of all their effects. */
-async function compareWithSecond(
-  { plan, digest }: RunResult<GuestPlan>,
-  pool: Pool,
-): Promise<Pick<Outcome, "difference"> | undefined> {
+async function compareWithSecond({ plan, digest }: RunResult<GuestPlan>, pool: Pool): Promise<Comparison | undefined> {
+  const memory = new Remembered<true>("repeated", digest);
+  if (memory.recall() !== undefined) return { difference: undefined };
   tell("trying it once more, to see whether its runs repeat");
   const second = await pool.runOnGuests(plan, { verify: false });
+  if (second?.digest === digest) memory.store({ value: true, sources: [] });
   if (second === undefined || second.digest === digest) return second && { difference: undefined };
   const verified = await pool.runOnGuests(plan, { verify: true });
   const check = verified?.checks.find(({ name, verdict }) => name === repeatableCheck && verdict !== "holds");

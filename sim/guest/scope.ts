@@ -27,6 +27,7 @@ import { recordOf, withControls } from "./servers/folder/controls.ts";
 import { effectOfFaults } from "./servers/folder/effect.ts";
 import { maskOfFolder } from "./servers/folder/masks.ts";
 import { keptFolder } from "./servers/folder/subject.ts";
+import { requireSoundInvariants } from "./servers/store/guarded-run.ts";
 import { keptScript } from "./servers/store/store-script.ts";
 import { subjectOf } from "./subject-of.ts";
 import { blockedFunctionsOf, blockedText } from "./world/goroutines.ts";
@@ -164,6 +165,10 @@ async function checkedRunOf<Seen>(
       isUndecided: inspects && world.leaks?.isUndecided,
     };
   });
+  if (runsOn)
+    await requireSoundInvariants(plan, first.result, (guard) =>
+      withWorld(plan, { untilMs: options.untilMs, guard }, () => undefined),
+    );
   const { result: compared, ownControls = 0 } = await withControls(first.result, first.record, (control, see) =>
     withWorld(control, { launch: options.launch }, see),
   );

@@ -12,6 +12,7 @@ import { overviewOf } from "../../reports/page/overview.ts";
 import { checkFlags } from "../../scenarios/check/flags.ts";
 import { type CheckResult, lackingResult, unorderedResult, type VerdictWord } from "../../scenarios/check/verdict.ts";
 import { verdictOfRun } from "../../scenarios/findings/run-verdict.ts";
+import { emptyTally } from "../../scenarios/findings/tally.ts";
 import { doubtOf, skippedOf, untestedIn } from "../../scenarios/findings/untested.ts";
 import type { RunSummary } from "../../scenarios/run.ts";
 
@@ -95,6 +96,17 @@ test.each<[string, RunSummary[], Omit<CampaignRuns, "runs">, VerdictWord, number
   expect([campaign.judgement.verdict, exitCodeOfJudgement(campaign.judgement)]).toEqual([verdict, code]);
   expect(overviewOf(campaign)).toContain(`</h1><span class="badge ${verdict}">`);
   expect(/<(?:failure|error) /.test(junitOfCampaign(campaign))).toBe(code !== 0);
+});
+
+test("an operation that has never succeeded in many calls is a doubt of the command", () => {
+  const runWith = (ok: number, failed: number): RunSummary => ({
+    ...holds,
+    tally: { ...emptyTally, runs: 1, calls: { "operation snapshot": { ok, failed, unknown: 0 } } },
+  });
+  const verdictOf = (...runs: RunSummary[]) => campaignOf(runs, search).judgement.verdict;
+  expect(verdictOf(runWith(0, 30))).toBe("holds");
+  expect(verdictOf(runWith(0, 30), runWith(0, 30))).toBe("unknown");
+  expect(verdictOf(runWith(0, 30), runWith(1, 30))).toBe("holds");
 });
 
 test("a missing shard is neither a pass nor a failure, also in a search", () => {

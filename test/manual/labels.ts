@@ -72,7 +72,7 @@ export const labelMeanings: { readonly [Name in Label]: string } = {
   untested: "[The gaps](#what-was-not-tested).",
   never: "The possible faults and operations that no run had. `longOutage` means over a minute.",
   missing: "The information that a history or the directory of a run lacks.",
-  doubt: "A failure of a test folder that [may be a bug](folders.md#the-contract).",
+  doubt: "Something that Faultline has seen and [cannot explain](#doubts).",
   warning: "A gap that needs attention, such as a fault of your scenario that did nothing.",
   limit: "The work that a limit, such as the time limit, has cut off.",
   limits:

@@ -6,7 +6,7 @@ import { expect, test } from "vitest";
 import { generateDrill } from "../../chaos/drill/record/drill-plans.ts";
 import { seededRandom } from "../../chaos/member/random.ts";
 import { scenario } from "../../scenarios/authoring/define-scenario.ts";
-import { atOnce, computed, launch } from "../../scenarios/drive/work.ts";
+import { atOnce, launch } from "../../scenarios/drive/work.ts";
 import type { Baseline, Plan, PlannedOperation } from "../../scenarios/plan/plan.ts";
 import { at } from "../../scenarios/plan/timeline.ts";
 import { studyData } from "../../scenarios/store/data-study.ts";
@@ -15,7 +15,6 @@ import { compareAndSet } from "../../scenarios/store/search/store-load.ts";
 import type { Store } from "../../scenarios/store/store.ts";
 import { type Outcome, StoreCalls } from "../../scenarios/store/store-calls.ts";
 import { planOnStore } from "../../scenarios/store/store-plan.ts";
-import { trialOf } from "../../scenarios/store/trial.ts";
 import { namedValue, sizeOfValue, wholeValue } from "../../scenarios/workload/large-values.ts";
 import { factsOfSubject } from "../harness/store-facts.ts";
 import { drillInVirtualTime } from "../harness/virtual-drill.ts";
@@ -112,10 +111,10 @@ test.for([
 type Client = () => Map<string, string>;
 type File = Store<string, Client>;
 
-/** With this value under "-KEY", a restart removes KEY. */
-const removedOnDisk = "removed on the disk";
+/** What the later runs leave out, and the reasons of the doubts. */
+type Studied = Baseline & { readonly doubt?: string };
 
-function studied(changes: Partial<File>): Baseline | undefined {
+function studied(changes: Partial<File>): Studied | undefined {
   const { later, nowMs, step } = virtualClock();
   const data = new Map<string, string>();
   let state = "running";
@@ -145,17 +144,13 @@ function studied(changes: Partial<File>): Baseline | undefined {
     pause: enter("paused"),
     resume: enter("running"),
     kill: () => atOnce(() => void enter("down")()),
-    start: () =>
-      computed(() => {
-        state = "running";
-        for (const [key, value] of data) if (value === removedOnDisk) data.delete(key.slice(1));
-        return [];
-      }),
   };
-  let result: Baseline | undefined;
+  let result: Studied | undefined;
   launch(
     (function* () {
-      result = yield* studyData({ call, later, nowMs, machines, store: factsOf(file), nodes: [0] });
+      const world = { call, later, nowMs, machines, file: "s.ts", store: factsOf(file), nodes: [0] };
+      const { learned, doubts } = yield* studyData(world);
+      result = { ...learned, ...(doubts.length > 0 && { doubt: doubts.map(({ reason }) => reason).join() }) };
     })(),
   );
   while (step());
@@ -177,9 +172,10 @@ function outcomeOf(work: () => unknown): Outcome {
 const shortWrite = (node: Client, key: string, value: string) =>
   value.length > 60 ? fail(new Error("too long")) : node().set(key, value);
 
-const without = (reason: string): Baseline => ({ withoutDeletes: expect.stringContaining(reason) });
+const doubt = (reason: string): Studied => ({ doubt: expect.stringContaining(reason) });
+const without = (reason: string): Studied => ({ withoutDeletes: expect.stringContaining(reason), ...doubt(reason) });
 
-test.for<[string, Partial<File>, Baseline]>([
+test.for<[string, Partial<File>, Studied]>([
   ["is fit", {}, {}],
   ["refuses a large value", { write: shortWrite }, { refusedValue: '"too long"' }],
   ["states how short its values are", { write: shortWrite, limits: { valueBytesMax: 60 } }, {}],
@@ -189,13 +185,9 @@ test.for<[string, Partial<File>, Baseline]>([
     { remove: (node, key) => node().delete(key) || fail(new TypeError("null")) },
     without("missing key"),
   ],
-  [
-    "is fit, while its server caches a removed key",
-    { remove: (node, key) => node().set(`-${key}`, removedOnDisk) },
-    {},
-  ],
-  ["removes another key", { remove: (node, key) => node().set(`-${key}x`, removedOnDisk) }, without("undefined")],
-  ["leaves a marker", { remove: (node, key) => node().set(key, "") }, without("did not return undefined")],
+  ["removes nothing", { remove: () => true }, doubt('write except: { deletes: "the reason" } in s.ts')],
+  ["removes nothing, and says so", { remove: () => true, except: { deletes: "it cleans up" } }, {}],
+  ["leaves a marker", { remove: (node, key) => node().set(key, "") }, doubt("did not return undefined")],
   ["cannot create a deleted key", { compareAndSet: () => false }, without("compareAndSet did not create")],
   ["ignores errors", { remove: (node, key) => outcomeOf(() => node().delete(key)) }, without("paused")],
   [
@@ -206,7 +198,7 @@ test.for<[string, Partial<File>, Baseline]>([
   [
     "has a narrow column",
     { append: (node, key, item) => node().set(key, item.slice(0, 1_000)) },
-    { damagedItem: "i0size4968, cut off after 1000 bytes" },
+    { itemBytesMax: 992, ...doubt('"i0size4968, cut off after 1000 bytes"') },
   ],
   [
     "has a narrow column, and a limit for keys only",
@@ -216,7 +208,7 @@ test.for<[string, Partial<File>, Baseline]>([
   [
     "has a narrow column, and no limit",
     { limits: {}, append: (node, key, item) => node().set(key, item.slice(0, 100)) },
-    { itemBytesMax: 0 },
+    { itemBytesMax: 0, ...doubt("cut off after 100 bytes") },
   ],
   [
     "refuses a large item",
@@ -226,15 +218,8 @@ test.for<[string, Partial<File>, Baseline]>([
   [
     "has a numeric column",
     { append: (node, key, item) => node().set(key, `i${Number(item.slice(1))}`) },
-    { itemBytesMax: 0 },
+    { itemBytesMax: 0, ...doubt("no such item") },
   ],
 ])("the trial recognizes a file that %s", ([_name, changes, learned]) => {
   expect(studied(changes)).toEqual(learned);
-});
-
-test("a damaged item fails the trial", () => {
-  const { judge, plans } = trialOf({ ...log, limits: { valueBytesMax: 5_000 }, file: { name: "s.ts" } }, seededRandom);
-  expect(judge({ plan: plans[0], history: [], checks: [], baseline: { damagedItem: "i0, cut off" } })).toEqual({
-    problem: expect.stringMatching(/5000 bytes.*"i0, cut off".*lower valueBytesMax/),
-  });
 });

@@ -30,8 +30,9 @@ function operate(more: Pick<Store, "operations" | "restore" | "isNotDone">) {
       }
     });
   const { call } = new StoreCalls(store, [nodeOf(1), nodeOf(2), nodeOf(3)], { settle, failed: () => undefined });
+  const unrestored: string[][] = [];
   const operations =
-    storeOperations(factsOf(store), { names: ["n1", "n2", "n3"], call, ...clock }) ??
+    storeOperations(factsOf(store), { names: ["n1", "n2", "n3"], call, ...clock }, (...it) => unrestored.push(it)) ??
     expect.fail("the store has operations");
   const results: unknown[] = [];
   for (const name of Object.keys(more.operations ?? {})) {
@@ -46,7 +47,7 @@ function operate(more: Pick<Store, "operations" | "restore" | "isNotDone">) {
     },
   );
   while (clock.step());
-  return { results, healingMs };
+  return { results, healingMs, unrestored };
 }
 
 const fail = (message: string) => (): never => {
@@ -79,7 +80,8 @@ test("restore runs only where an operation was tried, until it succeeds or the t
   const restored: string[] = [];
   operate({ operations, restore: (_, { name }) => restored.push(name) === 3 });
   expect(restored).toEqual(["n2", "n2", "n2"]);
-  const { healingMs, results } = operate({ operations, restore: fail("unknown command") });
+  const { healingMs, results, unrestored } = operate({ operations, restore: fail("unknown command") });
+  expect(unrestored).toEqual([["n2", "unknown command"]]);
   expect(healingMs / 1_000).toBeCloseTo(20, 0);
   expect(results.at(-1)).toMatchObject({
     skipped: true,

@@ -32,7 +32,6 @@ import { TimeLimit } from "../../../reports/time-limit.ts";
 import { isTimeUp } from "../../../scenarios/drive/time-up.ts";
 import { isStepPlan } from "../../../scenarios/plan/any-plan.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
-import { hasCrashed } from "../../../scenarios/store/trial.ts";
 import { Interruption } from "../../cluster/process/interruption.ts";
 import {
   type Ability,
@@ -337,7 +336,7 @@ async function runDrills(
       process.stdout.write(
         `${flags.json === true ? JSON.stringify({ ...machine, api, warning: warned?.warning }) : text}\n`,
       );
-      return warned !== undefined && hasCrashed(warned.run) ? exitCodes.failed : exitCodes.passed;
+      return warned !== undefined && warned.run.verdict !== "holds" ? exitCodes.failed : exitCodes.passed;
     }
     const summary = `${title} ${capabilitySummary(capabilities, target.possibleAbilities)}`;
     // The machine limits the faults of a search. Any other drill has the faults that its user has named.

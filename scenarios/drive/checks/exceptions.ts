@@ -14,6 +14,7 @@ import { followsPanic, isInterruption } from "../../log/runtimes/expected.ts";
 import type { Exception } from "../../log/runtimes/runtime.ts";
 import { earlierSignatureOf, signatureText, wordsOfEntries } from "../../log/signature.ts";
 import type { NodeEvent } from "../events.ts";
+import { doubtOfError } from "../excuses/allowed-errors.ts";
 import { type Evidence, evidenceOf } from "../excuses/evidence.ts";
 import { byDisk, isBug, rulingOn } from "../excuses/excuse.ts";
 import { Ledger } from "../excuses/ledger.ts";
@@ -50,14 +51,14 @@ export const exceptions: NodeCheck<"logs"> = {
     const alarms: Violation[] = [];
     const logged: Logged[] = [];
     const children: ChildCrash[] = [];
-    const unread = new Map<string, string>();
+    const unread: [node: string, message: string][] = [];
     const ends: LastWords[] = [];
     return {
       note(event) {
         if (event.type === "alarm") alarms.push(event.violation);
         if (event.type === "exception" && isUnexpected(event.entry.exception)) logged.push(event);
         if (event.type === "childCrash") children.push(event);
-        if (event.type === "unreadReport" && !unread.has(event.node)) unread.set(event.node, event.message);
+        if (event.type === "unreadReport") unread.push([event.node, event.message]);
         if (event.type === "ended" && hasFailed(event.end)) ends.push(lastWordsOf(event));
       },
       conclude() {
@@ -74,7 +75,7 @@ export const exceptions: NodeCheck<"logs"> = {
             evidence: "no process logged a panic or another error that clients cannot see",
             lack: "the run has no node",
           }),
-          gaps: [...gaps, ...[...unread].map(gapOfUnread)],
+          gaps: [...gaps, ...unread.map(doubtOfUnread)],
           excused,
         };
       },
@@ -201,11 +202,8 @@ const gapOf = (words: string): Untested => ({
   reason: "a node survived this panic or exception, which only reports the error of a disk that a fault has broken",
 });
 
-const gapOfUnread = ([node, message]: readonly [string, string]): Untested => ({
-  kind: "check",
-  name: `unread exception of ${node}`,
-  reason: `its log has a report that is cut short or has an unknown form; read it at: ${shortened(message)}`,
-});
+const doubtOfUnread = ([node, message]: readonly [string, string]): Untested =>
+  doubtOfError(node, message, "its log has the report of an exception that is cut short or has an unknown form");
 
 function firstOfEachKind(violations: readonly Violation[]): Violation[] {
   const kinds = groupMap(violations, ({ member, rule, identity }) => `${member} ${rule} ${identity}`);

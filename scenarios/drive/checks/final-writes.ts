@@ -7,6 +7,7 @@ import type { Violation } from "../../check/verdict.ts";
 import { operationKind } from "../../findings/run-tally.ts";
 import type { Untested } from "../../findings/untested.ts";
 import { identityOf } from "../../log/identity.ts";
+import { doubtOfError } from "../excuses/allowed-errors.ts";
 import { shortened } from "../logs/crash-log.ts";
 import { sleep, type Work } from "../work.ts";
 import { askAgainMs, type FinalWrite, type WriteError } from "./audited.ts";
@@ -53,7 +54,7 @@ class FinalWrites implements Observer {
       return;
     }
     const evidence = `these writes worked after the faults: ${[...new Set(writes.map(({ name }) => name))].join(", ")}`;
-    const gaps = writes.length === 0 ? [] : (yield* writer.failingOperations(history)).map(gapOfOperation);
+    const gaps = writes.length === 0 ? [] : (yield* writer.failingOperations(history)).map(doubtOfOperation);
     this.#conclusion = { ...conclusionOf({ violations: [], judged: writes.length, evidence, lack }), gaps };
   }
 
@@ -72,12 +73,8 @@ class FinalWrites implements Observer {
 }
 
 /** It is no violation, because a correct server may refuse an operation that has nothing to do. */
-const gapOfOperation = ({ name, message }: WriteError): Untested => ({
-  kind: "error",
-  name: `of ${operationKind(name)} "${identityOf(message)}"`,
-  reason: "this may be a bug: it fails at each node after all faults have ended",
-  isLasting: true,
-});
+const doubtOfOperation = ({ name, message }: WriteError): Untested =>
+  doubtOfError(operationKind(name), message, "it fails at each node after all faults have ended");
 
 function violationOf(
   { key, node, valueBytes, calls }: FinalWrite,

@@ -2,7 +2,7 @@
  * Keeps the errors that are no violations, so that none of them disappears from a result.
  */
 import type { Untested } from "../../findings/untested.ts";
-import { identityOf } from "../../log/identity.ts";
+import { doubtOfError } from "./allowed-errors.ts";
 import type { Ruling } from "./excuse.ts";
 
 /** The number of excused errors, by their excuse. */
@@ -13,17 +13,17 @@ export class Ledger {
   readonly excused: { [by: string]: number } = {};
   readonly #unproven = new Map<string, Untested>();
 
-  /** Each message once. Messages that differ only in their values count as the same. */
+  /** The doubts, each message once. Messages that differ only in their values count as the same. */
   get gaps(): readonly Untested[] {
     return [...this.#unproven.values()];
   }
 
-  /** Counts or lists the error of that node or command. Returns false for a bug, which the caller must report. */
+  /** Counts the error of that node or command, or makes it a doubt. Returns false for a bug, which the caller must report. */
   admits(ruling: Ruling, { source, message }: { readonly source: string; readonly message: string }): boolean {
     if (ruling.type === "excused") this.excused[ruling.by] = (this.excused[ruling.by] ?? 0) + 1;
     if (ruling.type === "unproven") {
-      const name = `of ${source} "${identityOf(message)}"`;
-      this.#unproven.set(name, { kind: "error", name, reason: `this may be a bug: ${ruling.doubt}`, isLasting: true });
+      const doubt = doubtOfError(source, message, ruling.doubt);
+      this.#unproven.set(doubt.name, doubt);
     }
     return ruling.type !== "bug";
   }

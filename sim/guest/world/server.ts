@@ -67,5 +67,5 @@ export interface GuestServer extends Server {
   /** The files of each machine as its last fault has left them. */
   damagedDisks?(): ReadonlyMap<string, DirectoryNode>;
   /** The files of this computer that its nodes have read so far. */
-  filesRead?(): Pick<RunResult, "projectFiles" | "sources">;
+  filesRead?(): Pick<RunResult, "projectFiles">;
 }

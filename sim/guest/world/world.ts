@@ -20,6 +20,7 @@ import { launch, ready, type Work } from "../../../scenarios/drive/work.ts";
 import type { UnmetNeed } from "../../../scenarios/findings/unmet-need.ts";
 import type { Inquiry } from "../../../scenarios/folder/search/points.ts";
 import type { TraceEvent } from "../../../scenarios/history/trace.ts";
+import type { InvariantGuard } from "../../../scenarios/invariants/guard.ts";
 import type { Goroutine } from "../../../scenarios/log/go-stacks.ts";
 import { machineVersionOf } from "../../../scenarios/plan/machine-version.ts";
 import type { CriticalMoment } from "../../../scenarios/plan/moments.ts";
@@ -52,6 +53,8 @@ export interface WorldOptions {
   readonly recordedBytesMax?: number;
   /** The world goes on after the plan, for the checks `idle` and `leaks`. */
   readonly inspects?: boolean;
+  /** The run looks for mistakes in the invariants of its store file, instead of checking them. */
+  readonly guard?: InvariantGuard | undefined;
   /** Only for a folder. */
   readonly inquiry?: Inquiry | undefined;
   /** Only for a folder. Absent: each program is a real process. */

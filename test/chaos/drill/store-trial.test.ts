@@ -90,7 +90,7 @@ test.each<[string, StoreFacts["has"], Partial<Calls>, string]>([
   ["write does nothing, without read", ["write", ...swaps], { write: () => true }, "no compareAndSet saw a value"],
   ["write only creates", plain, { write: create }, "no read saw the value of a key change"],
   ["read returns nothing", plain, { read: () => undefined }, "no read saw a value"],
-  ["read returns a constant", plain, { read: () => "x" }, "breaks the check serializable"],
+  ["read returns a constant", plain, { read: () => "x" }, "serializable: "],
   ["compareAndSet is always true", swaps, { compareAndSet: overwrite }, "never returned false"],
   ["compareAndSet is always false", all, { compareAndSet: () => false }, "never returned true"],
   [
@@ -110,7 +110,7 @@ test.each<[string, StoreFacts["has"], Partial<Calls>, string]>([
   expect(judge(run)).toMatchObject({ problem: expect.stringContaining(problem) });
 });
 
-test("a broken assertion of the server does not blame the file, and each other broken check is named", () => {
+test("a broken assertion of the server does not blame the file, and any other broken check is a finding too", () => {
   const { judge, run } = trialRun(all);
   const broken = (name: string) => resultOf(name, [{ rule: name, text: "wrong", calls: [], watches: [] }], 1, "");
   expect(judge({ ...run, checks: [broken("assertions")] })).toEqual({
@@ -119,7 +119,10 @@ test("a broken assertion of the server does not blame the file, and each other b
   const panic = { rule: "crash", text: "n1 ends", showsBug: true, calls: [], watches: [] } as const;
   expect(judge({ ...run, checks: [resultOf("members-stay-up", [panic], 1, "")] })).toHaveProperty("warning");
   expect(judge({ ...run, checks: [broken("durable"), broken("lists")] })).toEqual({
-    problem: expect.stringMatching(/check durable without.*also lists: wrong/s),
+    warning: expect.stringMatching(/check durable even without faults; if the steps show no bug of the server/),
+  });
+  expect(judge({ ...run, checks: [unknownResult("doubts", 0, "deletes fail")] })).toEqual({
+    warning: "s.ts has a doubt even without faults",
   });
 });
 

@@ -47,7 +47,7 @@ describe("a bad store file", () => {
       "loses writes",
       'promises: ["linearizable-writes", "linearizable-reads"], write() {},',
       2,
-      "s.ts breaks the check linearizable without any fault",
+      /no read saw a value.*\n {2}linearizable: /,
     ],
   ])("that %s is refused with the place", async (_case, more, code, message) => {
     const result = await drill("leader-killed --target s.ts", { "s.ts": storeFile(more) });

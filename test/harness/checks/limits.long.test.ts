@@ -37,11 +37,7 @@ describe.skipIf(noGo)(`with Go${noGo ? ` (${noGo})` : ""}`, { timeout: buildMsMa
     [{ flaw: "slow-start" }, 0, /is slow, but not stuck, so its runs get limits: \{ startMs: 6\d000 \}/],
     [{ flaw: "slow-calls" }, 0, /its runs get limits: \{ callMs: 7000/],
     [{ flaw: "slow-start", startMs: "9000" }, 2, /needs more than its startMs of 9000; raise it to 6\d000/],
-    [
-      { follower: "never-helps", nodes: "5" },
-      0,
-      /untested check failover: even without faults, only some majorities take writes/,
-    ],
+    [{ follower: "never-helps", nodes: "5" }, 1, /doubt +only some majorities take writes, even without faults/],
     [{ except: "fillDisk" }, 0, /untested fault fillDisk: the store file excludes it: a test says so\n/],
   ])("a command on %j ends with %i", (settings, code, line) => {
     const file = `import { at, scenario } from "faultline";

@@ -118,7 +118,7 @@ function expectOutcome(cell: Cell, outcome: Outcome): void {
   const lacksStack = cell.world === "drill" && ["C", "C++"].includes(cell.language) && cell.mistake === "runtime";
   const errors = findingsIn(outcome).filter((it) => checksOfErrors.includes(it.check));
   const details = outcome.checks.flatMap((it) => (it.verdict === "holds" ? [] : it.detail)).join("; ");
-  if (cell.world === "sim") expect(outcome.untested?.filter(({ kind }) => kind === "error")).toEqual([]);
+  if (cell.world === "sim") expect(outcome.untested?.filter(({ kind }) => kind === "doubt")).toEqual([]);
   if (check === undefined) expect(outcome.verdict, details).toBe("holds");
   else if (lacksStack && cell.language === "C" && cell.place === "child") {
     expect(outcome.untested).toContainEqual(expect.objectContaining({ name: expect.stringContaining("child") }));

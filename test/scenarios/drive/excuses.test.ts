@@ -69,7 +69,7 @@ const errors = {
 function resultOf({ checks, untested, excused = {} }: Results): string {
   const found = [
     checks.some(({ verdict }) => verdict === "violated") && "bug",
-    untested.some(({ kind }) => kind === "error") && "unproven",
+    untested.some(({ kind }) => kind === "doubt") && "unproven",
     ...Object.values(excused).map((count) => (count === 1 ? "excused" : `excused ${count} times`)),
   ];
   return found.filter(Boolean).join(" and ");
@@ -215,8 +215,10 @@ test("a thread may report the error of its disk after a long pause", () => {
   );
 });
 
-test("an unproven error is listed with its message", () => {
-  expect(logged(ofThread(errors.end), { faults: [] }).untested).toMatchObject([{ name: `of n1 "${errors.end}"` }]);
+test("an unproven error is a doubt with its message", () => {
+  expect(logged(ofThread(errors.end), { faults: [] }).untested).toMatchObject([
+    { name: `error of n1 "${errors.end}"` },
+  ]);
 });
 
 test("a disk error is listed only if its node has survived it", () => {

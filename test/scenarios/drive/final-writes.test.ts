@@ -119,7 +119,11 @@ function textOf(changes: Partial<File>, baseline: Baseline = {}): string {
 test.for<[string, Partial<File>, RegExp]>([
   ["works", {}, /^holds$/],
   ["has an operation that works again", { operations: { compact: () => true } }, /^holds$/],
-  ["keeps refusing an operation", { operations: { compact: () => fail("busy") } }, /^of operation compact "busy"$/],
+  [
+    "keeps refusing an operation",
+    { operations: { compact: () => fail("busy") } },
+    /^error of operation compact "busy"$/,
+  ],
   ["frees a lock after a minute", { write: (nowMs) => nowMs() > 60_000, remove: works }, /^holds$/],
   ["refuses one call of its model in the state of an old key", { model: modelOf(locked, works) }, /^holds$/],
   ["keeps one of many keys locked", { write: locked }, /write of "old" failed.* at n2: locked/],

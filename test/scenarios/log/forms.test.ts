@@ -6,6 +6,7 @@ import { exceptions } from "../../../scenarios/drive/checks/exceptions.ts";
 import type { NodeEvent } from "../../../scenarios/drive/events.ts";
 import { statusOfCommand } from "../../../scenarios/drive/exit.ts";
 import { NodeLogs } from "../../../scenarios/drive/logs/node-logs.ts";
+import { doubtsIn } from "../../../scenarios/findings/untested.ts";
 import { judgedBy } from "../drive/judged-events.ts";
 
 /** It is in progress during each log, and so excuses a broken connection. */
@@ -21,7 +22,10 @@ function judged(log: string, processId?: number, events: NodeEvent[] = []) {
   for (const line of log.split("\n")) logs.read("n1", line, {}, processId);
   logs.close();
   const { checks, untested } = judgedBy(exceptions, events, { outcomes: () => [partition] });
-  return { causes: checks.flatMap((it) => it.violations).map((it) => it.identity), gaps: untested.length };
+  return {
+    causes: checks.flatMap((it) => it.violations).map((it) => it.identity),
+    gaps: doubtsIn({ untested }).length,
+  };
 }
 
 const clean = { causes: [], gaps: 0 };
@@ -105,7 +109,7 @@ test.for([
 });
 
 test.for([python(""), died, "ERROR panicked at src/x.rs:1:2:", "[kv] free(): invalid pointer"])(
-  "the unreadable report %j is listed as not tested",
+  "the unreadable report %j is a doubt",
   (log) => {
     expect(judged(log)).toEqual({ causes: [], gaps: 1 });
   },

@@ -121,10 +121,7 @@ describe.skipIf(noGo)(`with Go${noGo ? ` (${noGo})` : ""}`, { timeout: buildMsMa
 
   test.for([
     ["server=deaf", /n1 is not ready after 8\d+ ms.*ECONNREFUSED.*waiting for a licence/s],
-    [
-      "client=mute",
-      /client=mute\S* breaks the check durable without any fault.*\nrepeat +faultline replay \S+plan\.json\n/s,
-    ],
+    ["client=mute", /no read saw a value.*\n {2}durable: .*\nrepeat +faultline replay \S+plan\.json\n/s],
     ["client=typo", /tiny\.mjs:\d+:\d+: read: socket\.get is not a function/],
     ["client=real-file", /leaves virtual time at \S*tiny\.mjs:\d+:\d+: it uses a real file\n.*faultline drill/],
   ] as const)("the trial of %s ends the command", async ([setting, message]) => {

@@ -86,12 +86,12 @@ describe.skipIf(reason)(`a project${reason ? ` (${reason})` : ""}`, () => {
     },
   );
 
-  test("gets one trial until a file changes, which the replay of an earlier plan then names", async () => {
+  test("repeats its trial only once, and the replay of an earlier plan names a changed file", async () => {
     const store = storeAfter(". HERE/main.sh");
     const folder = temporaryFolder({ "store.mjs": store, "short.mjs": scenario, "part.sh": "echo one" });
     writeFileSync(join(folder, "main.sh"), `. ${folder}/part.sh`);
     expect(await sim(folder)).toContain("once more");
-    expect(await sim(folder)).toContain("has passed its run without faults before");
+    expect(await sim(folder)).not.toContain("once more");
     const plan = join(folder, "out", ...readdirSync(join(folder, "out")).filter((name) => name.startsWith("short")));
     expect(readFileSync(join(plan, "members/n1.log"), "utf8")).toContain("Ready to accept connections");
     const replay = async () => (await printedBy(() => run(["replay", join(plan, "plan.json")]))).stderr;

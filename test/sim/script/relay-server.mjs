@@ -30,10 +30,12 @@ if (hasRestarted) setTimeout(() => mistakes[mode]?.(), 10);
 fs.writeFileSync(`${directory}/started`, "", { flush: true });
 
 const folder = fs.openSync(directory, "r");
-let reads = 0;
+let [reads, writes] = [0, 0];
 function answer([key, value]) {
   const path = `${directory}/key-${encodeURIComponent(key)}`;
   if (value === undefined && fs.existsSync(path) && (mode === "numbers" || (mode === "late-number" && hasRestarted && ++reads === 1))) return 7;
+  if (value === undefined && fs.existsSync(path) && mode === "torn" && hasRestarted && ++reads === 1) return "torn";
+  if (value !== undefined && mode === "drops" && ++writes % 20 === 0) return null;
   if (value === undefined) return fs.existsSync(path) ? fs.readFileSync(path, "utf8") : null;
   fs.writeFileSync(`${directory}/draft`, value, { flush: mode !== "unsynced" });
   fs.renameSync(`${directory}/draft`, path);
@@ -41,11 +43,13 @@ function answer([key, value]) {
   return null;
 }
 
+const cut = (text) => (mode === "cut" && hasRestarted && text.startsWith('"') && ++reads === 1 ? text.slice(0, -1) : text);
+
 createServer({ allowHalfOpen: true }, (socket) => {
   let text = "";
   socket.on("error", () => {});
   if (host === first) {
-    socket.on("data", (bytes) => (text += bytes)).on("end", () => socket.end(text.endsWith("]") ? JSON.stringify(answer(JSON.parse(text))) : ""));
+    socket.on("data", (bytes) => (text += bytes)).on("end", () => socket.end(text.endsWith("]") ? cut(JSON.stringify(answer(JSON.parse(text)))) : ""));
     return;
   }
   const next = connect({ port, host: first, timeout: 300 }).on("error", () => socket.destroy());

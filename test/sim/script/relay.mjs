@@ -1,3 +1,4 @@
+import assert from "node:assert";
 import { connect } from "node:net";
 import { json } from "node:stream/consumers";
 import { setting, store } from "faultline";
@@ -12,9 +13,14 @@ export default store({
   ports: ["tcp"],
   promises: ["linearizable-writes", "linearizable-reads", "durable"],
   except: { failover: "only n1 has data", failingDisk: "it handles no error" },
+  allowErrors: [setting("allows", "no error has these words")],
   limits: { events: 20_000 },
   start: (node, [first]) => ["node", server, mode, node.directory, node.host, node.ports.tcp, first.host],
   connect: (node) => node,
-  read: (node, key) => call(node, key),
+  async read(node, key) {
+    const value = await call(node, key);
+    assert.notEqual(value, "torn", "the value is torn");
+    return value;
+  },
   write: (node, key, value) => call(node, key, value),
 });

@@ -150,3 +150,22 @@ test("a result of a wrong type after a fault is a finding", async () => {
 test("a result of a wrong type in the baseline run is a usage error", async () => {
   await expect(runOf("numbers", [])).rejects.toThrow("read: it returned 7; return a string");
 });
+
+test("an answer that breaks an assertion of the store file is a violation", async () => {
+  const run = await runOf("torn", [powerLoss(1_000)]);
+  expect(run?.verdict).toBe("violated");
+  expect(run?.failure).toMatch(/read\(".*"\) at n\d breaks an assertion of the store file: the value is torn/);
+});
+
+test("a cut answer without a fault is a doubt, which its own advice settles", async () => {
+  const run = await runOf("cut", [powerLoss(1_000)]);
+  expect(run?.verdict).toBe("unknown");
+  expect(run?.failure).toMatch(/read cannot decode an answer.*write allowErrors: \["Unterminated string/s);
+  expect((await runOf("cut,allows=Unterminated string", [powerLoss(1_000)]))?.verdict).toBe("holds");
+});
+
+test("a write that is lost without any fault is a violation with a shrunk plan", async () => {
+  const run = await runOf("drops", []);
+  expect(run).toMatchObject({ scenario: "store-trial", verdict: "violated" });
+  expect(run?.failure).toMatch(/No fault is needed.*shrunk +from \d+ to \d\d? parts/s);
+});

@@ -14,6 +14,7 @@ import { LineStreams } from "../../../../scenarios/drive/line-streams.ts";
 import type { DrivenRun, Server } from "../../../../scenarios/drive/server.ts";
 import { ready, type Work } from "../../../../scenarios/drive/work.ts";
 import type { Untested } from "../../../../scenarios/findings/untested.ts";
+import { allowedErrorsOf } from "../../../../scenarios/folder/allowed-errors.ts";
 import { type TestFolder, testMachine } from "../../../../scenarios/folder/folder.ts";
 import { FolderRun } from "../../../../scenarios/folder/run/folder-run.ts";
 import type { Course } from "../../../../scenarios/folder/run/long-outages.ts";
@@ -149,6 +150,7 @@ export class FolderCluster extends Cluster {
     return {
       names: this.names,
       untested,
+      allowedErrors: allowedErrorsOf(folder),
       clientsOf: () => [],
       allServe: () => ready(true),
       ownLoad: {

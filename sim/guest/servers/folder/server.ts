@@ -10,7 +10,9 @@ import { crashStatesOf } from "../../../../scenarios/disk/crash-states.ts";
 import { wholeFile } from "../../../../scenarios/disk/extents.ts";
 import type { DirectoryNode, FileTree } from "../../../../scenarios/disk/file-tree.ts";
 import { imageOf, pathsBelow, type TreeImage } from "../../../../scenarios/disk/tree-image.ts";
+import type { AllowedErrors } from "../../../../scenarios/drive/excuses/allowed-errors.ts";
 import { atOnce, computed, launch, ready, type Work } from "../../../../scenarios/drive/work.ts";
+import { allowedErrorsOf } from "../../../../scenarios/folder/allowed-errors.ts";
 import { hasDiskFaults, isExcepted } from "../../../../scenarios/folder/except.ts";
 import {
   clientsOf,
@@ -84,6 +86,7 @@ export class GuestFolder implements GuestServer {
   readonly origin: GuestServer["origin"];
   readonly budgetTerms: BudgetTerms;
   readonly ownLoad: FolderRun;
+  readonly allowedErrors: AllowedErrors;
   readonly surveyor: Surveyor;
   readonly copy: GuestCopy | undefined;
   isSetUp = false;
@@ -125,6 +128,7 @@ export class GuestFolder implements GuestServer {
     stage.network.halfOpen = halfOpen;
     const [ofSecrets, quoted] = [maskOfFolder(folder), parts.copy?.source.quoted];
     const mask = quoted ? (text: string) => ofSecrets(quoted.mask(text)) : ofSecrets;
+    this.allowedErrors = allowedErrorsOf(folder);
     this.ownLoad = new FolderRun(folder, stage.plan, {
       nowMs: stage.nowMs,
       later: stage.timeline.later,

@@ -153,14 +153,11 @@ export class GuestStore extends StoreServer implements GuestServer {
     return this.#slowCallsMs.length === 0 ? undefined : Math.max(...this.#slowCallsMs.splice(0));
   }
 
-  filesRead(): Pick<RunResult, "projectFiles" | "sources"> {
+  filesRead(): Pick<RunResult, "projectFiles"> {
     const ofScripts = Array.from(this.#readByScripts, ([path, use]) => ({ path, use }));
     const sources = [...this.nodes.flatMap((node) => node.sources), ...ofScripts];
     const projectFiles = this.#project === undefined ? [] : projectFilesOf(this.#project, sources);
-    return {
-      ...(projectFiles.length > 0 && { projectFiles }),
-      ...(isTrial(this.#stage.plan) && { sources }),
-    };
+    return projectFiles.length > 0 ? { projectFiles } : {};
   }
 
   decoderOf(): Decoder {

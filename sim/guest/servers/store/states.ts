@@ -4,6 +4,7 @@
 
 import { type Conclusion, notTested } from "../../../../scenarios/drive/checks/conclusion.ts";
 import type { Server } from "../../../../scenarios/drive/server.ts";
+import type { InvariantGuard } from "../../../../scenarios/invariants/guard.ts";
 import { Invariants } from "../../../../scenarios/invariants/invariants.ts";
 import { Mistake } from "../../../../scenarios/invariants/mistake.ts";
 import type { WatchedRun } from "../../../../scenarios/invariants/raft/raft-watch.ts";
@@ -25,6 +26,7 @@ interface Surroundings {
   readonly world: () => GuestWorld | undefined;
   /** Ends the command with this usage error. */
   readonly fail: (text: string) => void;
+  readonly guard: InvariantGuard | undefined;
 }
 
 /** Where the states of the nodes of one run go. */
@@ -39,18 +41,18 @@ export interface NodeStates {
 
 /** For nodes with `inProcess`. Gives the observation its reader. @param store as this run has evaluated it */
 export function observedStatesOf(store: Store, surroundings: Surroundings, observation: Observation): NodeStates {
-  const { stage, file, world, fail } = surroundings;
+  const { stage, file, world, fail, guard } = surroundings;
   const invariants = new Invariants({
     ...watchedRunOf(store, stage),
     promisesRaft: store.promises.includes("raft"),
     invariants: store.invariants ?? {},
+    guard,
     isPaused: (name) => world()?.server.nodes.find((node) => node.name === name)?.state === "paused",
   });
   observation.reader = {
     invariants,
     isOver: () => isOver(surroundings),
-    fail: ({ message, cause }, place) =>
-      fail(place === undefined ? errorText({ ...errorOf("", cause), message }, file) : `${place}: ${message}`),
+    fail: (mistake, place) => fail(place === undefined ? mistakeText(mistake, file) : `${place}: ${mistake.message}`),
   };
   return {
     checks: invariants.offers,
@@ -58,6 +60,10 @@ export function observedStatesOf(store: Store, surroundings: Surroundings, obser
     takeLine: () => false,
   };
 }
+
+/** For a mistake in the store file. */
+export const mistakeText = ({ message, cause }: Mistake, file: StoreSource): string =>
+  errorText({ ...errorOf("", cause), message }, file);
 
 /** For all other nodes. Returns undefined unless the store file asks for the check `raft`. */
 export function printedStatesOf(store: Store, surroundings: Surroundings): NodeStates | undefined {

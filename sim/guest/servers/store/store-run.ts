@@ -101,7 +101,7 @@ export class StoreRun {
     };
     const create: ServerKind<GuestStore>["create"] = (stage) => {
       this.#sandbox.connect({ network: stage.network, ip: clientsIp, hosts });
-      const surroundings = { stage, file, world: () => this.#world, fail };
+      const surroundings = { stage, file, world: () => this.#world, fail, guard: options.guard };
       const states = stored.scripts
         ? observedStatesOf(store, surroundings, this.#sandbox.scripts.observation)
         : withRequiredStates(store, this.#plan, printedStatesOf(store, surroundings));

@@ -44,8 +44,6 @@ export interface StoredScript extends StoreCode {
   readonly compiledFiles?: Readonly<Record<string, string>>;
   /** See `NativeCommand`. */
   readonly ownPaths?: readonly string[];
-  /** A hash of the facts, commands and prepared files of the store. */
-  readonly inputs: string;
   /** The real files on which the nodes' first start depends. */
   readonly sources: readonly Source[];
 }

@@ -397,7 +397,7 @@ const byWeight = (a: Suspect, b: Suspect): number =>
 
 /** These change the cluster or its data for good. */
 const unrepeatable: readonly Fault["fault"][] = faultsWith(
-  ({ kind, blame }) => kind === "membership" || blame === "damage" || blame === "operation",
+  ({ kind, blame }) => kind === "membership" || blame === "damage",
 );
 
 /**

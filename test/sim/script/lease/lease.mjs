@@ -23,6 +23,9 @@ const invariants = {
 };
 const wrong = {
   "bad-invariant": { invariants: { typo: (nodes) => nodes[0].stat.holds } },
+  misspelt: { invariants: { typo: (nodes) => nodes.every(({ state }) => !state.holsd) } },
+  changes: { invariants: { typo: (nodes) => nodes.every(({ state }) => delete state.holds) } },
+  "changes-later": { invariants: { typo: (nodes) => nodes.every(({ state, starts }) => starts === 1 || !delete state.epoch) } },
   "no-result": { invariants: { typo() {} } },
   "no-raft": { promises: ["raft"] },
   unobserved: { invariants: undefined },

@@ -1,0 +1,32 @@
+/*
+ * The doubts about single errors. A user settles one by naming words of its message, which allows no other error.
+ */
+import { doubtOf, type Untested } from "../../findings/untested.ts";
+import { identityOf } from "../../log/identity.ts";
+
+/** What the user of a server has declared. */
+export interface AllowedErrors {
+  allows(message: string): boolean;
+  /** Returns the line that allows the errors with these words. */
+  lineFor(words: string): string;
+}
+
+/** @param source such as a node @param why the doubt is open. {@link settled} adds the remedy */
+export const doubtOfError = (source: string, message: string, why: string): Untested => ({
+  ...doubtOf(`error of ${source} "${identityOf(message)}"`, why),
+  error: message,
+});
+
+const wordsLengthMax = 60;
+
+/** Turns the doubt about an allowed error into a gap, and gives any other one its remedy. */
+export function settled({ error, ...entry }: Untested, allowed: AllowedErrors | undefined): Untested {
+  if (error === undefined) return entry;
+  const identity = identityOf(error);
+  if (allowed?.allows(error) || allowed?.allows(identity))
+    return { kind: "error", name: entry.name.replace(/^error /, ""), reason: "you have allowed it", isLasting: true };
+  const remedy = allowed
+    ? `if it is harmless, ${allowed.lineFor(identity.slice(0, wordsLengthMax).trim())}`
+    : "let the program handle that error";
+  return { ...entry, reason: `${entry.reason}; ${remedy}` };
+}
