@@ -7,9 +7,8 @@ import { Campaign, type CampaignSettings, type Task } from "../../scenarios/prog
 import { MisuseError } from "../../scenarios/program/misuse.ts";
 import type { ProgramFailure } from "../../scenarios/program/program-failure.ts";
 import type { ProgramTally } from "../../scenarios/program/program-tally.ts";
-import { CommandFailed, HostError, KeepsRunning } from "../../scenarios/program/run-errors.ts";
+import { CommandFailed, KeepsRunning } from "../../scenarios/program/run-errors.ts";
 import type { ErrorDescription, TrialRequest } from "../../scenarios/program/trial.ts";
-import { ClusterError } from "../cluster/cluster-error.ts";
 import { pairsDefault, type RunFlags } from "./commands/options.ts";
 import type { RunPrinter } from "./commands/printer.ts";
 import type { Job } from "./processes/job.ts";
@@ -59,14 +58,13 @@ export async function runCampaign(parts: CommandCampaign): Promise<number> {
   for (const { goal, tasks, note } of campaign.stages()) {
     if (note !== undefined) printer.printNote(note);
     try {
-      // A script for an earlier release may share a file that no probe finds, and its exit code must not change.
-      const mayOverlap = aimsCount || goal === "warnings" || job.portNames.length > 0;
+      // A script may share a file that no probe finds, and would then get a false violation.
+      const mayOverlap = aimsCount || job.portNames.length > 0;
       if (goal !== "shrinking") await pool.all(tasks.map(runInPool), { mayOverlap });
       else for (const task of tasks) await shrink(campaign, task, parts);
     } catch (error) {
-      const what = { verdict: "the other runs", warnings: "the runs with aimed faults", shrinking: "shrinking" }[goal];
-      const isOfWorld = error instanceof ClusterError || error instanceof HostError;
-      if (goal === "verdict" ? campaign.failure === undefined : goal === "warnings" && !isOfWorld) throw error;
+      const what = goal === "verdict" ? "the other runs" : goal;
+      if (campaign.failure === undefined) throw error;
       // After Ctrl-C or an error, the failure that is known by then still gets its report.
       if (!signal.aborted) printer.printNote(`${what} ended early: ${messageOf(error)}`);
     }

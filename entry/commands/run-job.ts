@@ -126,8 +126,7 @@ async function runJob(written: readonly string[], line: CommandLine): Promise<En
   try {
     const scratch = supervisor.temporaryDirectory("faultline-run-");
     const job = await jobOf(words, { ...(main?.isTest && { waitS: waitSOfTests }), ...flags }, scratch);
-    // In a script for an earlier release, such a word is plain text.
-    const unfilled = (flags.checks ?? flags.freePorts ?? flags.ready) && unfilledPlaceholder(job);
+    const unfilled = unfilledPlaceholder(job);
     if (unfilled) throw new UsageError(unfilled);
     const signal = AbortSignal.any([interruption.signal, uncaught.signal]);
     const settings = settingsOfFlags(flags, options, signal);

@@ -59,7 +59,7 @@ export interface CampaignOptions<Result> {
   readonly settings: CampaignSettings;
   /** False: only the seeds run, unless the environment names a situation. */
   readonly aims: boolean;
-  /** False: only the seeds decide the verdict. Situations follow them until the first finding, which is a warning. */
+  /** False: the situations follow the seeds, and their runs count only if they fail. */
   readonly aimsCount: boolean;
   /** The kinds of faults that situations may use. */
   readonly aimKinds: readonly ProgramFaultKind[];
@@ -85,7 +85,7 @@ export interface FinishedRun<Result = unknown> extends TrialResult<Result> {
   readonly aimed: AimedRunName | undefined;
   /** The value of `FAULTLINE_SEED` that repeats it. */
   readonly selection: string;
-  /** False: the verdict does not depend on it. */
+  /** False: the verdict does not need it, so it may miss its situation. */
   readonly counts: boolean;
   readonly warnings: readonly ProgramFailure[];
 }
@@ -94,16 +94,16 @@ export interface FinishedRun<Result = unknown> extends TrialResult<Result> {
 export type Task = number | typeof calmRun | Aim | { readonly shrink: Failure };
 
 export interface Stage {
-  /** The verdict is known before "warnings" and "shrinking", so an error in these stages must not change it. */
-  readonly goal: "verdict" | "warnings" | "shrinking";
+  /** The verdict is known before "shrinking", so an error in that stage must not change it. */
+  readonly goal: "verdict" | "shrinking";
   /** They may overlap. */
   readonly tasks: readonly Task[];
   /** Tells the user why the stage follows. */
   readonly note?: string;
 }
 
-const warningsNote =
-  "the seeds hold. Runs with aimed faults follow, which can only warn; --ignore situations saves their time";
+const aimedNote =
+  "the seeds hold. Runs with aimed faults follow; --jobs shortens them, and --ignore situations omits them";
 
 export class Campaign<Result> {
   /** The first failure that counts. Shrinking replaces it step by step, so a world may stop that at any run. */
@@ -135,13 +135,13 @@ export class Campaign<Result> {
     const { seeds, aimed, isRepeat, checks, selected } = this.#settings;
     const { aimsCount, isCalmTimed, shrinking, pairsMax, tally } = this.#options;
     const aims = this.#options.aims && !isRepeat && !checks.ignored.includes(allSituations);
-    if (aimed !== undefined || (aims && aimsCount)) yield* this.#aimedStages({ goal: "verdict" }, seeds);
+    if (aimed !== undefined || (aims && aimsCount)) yield* this.#aimedStages(seeds);
     else yield { goal: "verdict", tasks: seeds };
     const missed = [...this.#uses].filter((use) => !this.#calmUses.includes(use));
     if (aims && missed.length > 0 && !this.isOver) {
       const note = `the seeds had ${missed.join(" and ")}, but the baseline run had none; a longer one follows`;
-      if (!aimsCount) yield* this.#aimedStages({ goal: "warnings", note: warningsNote }, []);
-      else if (isCalmTimed) yield* this.#aimedStages({ goal: "verdict", note }, []);
+      if (!aimsCount) yield* this.#aimedStages([], aimedNote);
+      else if (isCalmTimed) yield* this.#aimedStages([], note);
     }
     if (aims && aimsCount && pairsMax !== undefined && !this.isOver) {
       const pairs = pairsOf(this.#held);
@@ -163,15 +163,15 @@ export class Campaign<Result> {
   }
 
   /** The calm run, and then the situations that follow from it together with the seeds. */
-  *#aimedStages(first: Omit<Stage, "tasks">, seeds: readonly number[]): Generator<Stage, void, undefined> {
+  *#aimedStages(seeds: readonly number[], note?: string): Generator<Stage, void, undefined> {
     const { checks, aimed } = this.#settings;
-    yield { ...first, tasks: [calmRun] };
+    yield { goal: "verdict", tasks: [calmRun], ...(note && { note }) };
     const { lessons, situations } = this.#options.tally;
     const reason = lessons?.leftOut.find(({ situation }) => aimed?.split("+").includes(situation))?.reason;
     if (reason !== undefined) throw new MisuseError(`the situation ${aimed} does not apply: ${reason}`);
     if (lessons === undefined || this.isOver) return;
     const isNew = (aim: Aim): boolean => !situations.some(({ situation }) => situation === aim.situation);
-    yield { goal: first.goal, tasks: [...wantedAims(lessons, checks, aimed).filter(isNew), ...seeds] };
+    yield { goal: "verdict", tasks: [...wantedAims(lessons, checks, aimed).filter(isNew), ...seeds] };
   }
 
   *#runSeed(seed: number): Runs<Result> {
@@ -213,14 +213,13 @@ export class Campaign<Result> {
   *#finish({ failure, ...trial }: Trial<Result>, aimed: AimedRunName | undefined): Runs<Result> {
     const { aimsCount, tally, onRun, onFurtherFailure, discard } = this.#options;
     const { run, observation } = trial;
-    const counts = aimed === undefined || aimsCount;
+    const counts = aimed === undefined || aimsCount || failure !== undefined || this.#settings.aimed !== undefined;
     const selection = aimed ?? selectionOf(this.#settings, run.seed, undefined);
     tally.add(observation, { counts, run });
-    if (failure === undefined || !counts) {
-      const found = failure === undefined ? trial.warnings : [failure];
-      this.#hasPassed ||= failure === undefined;
-      this.isOver ||= !counts && (failure !== undefined || found.some(({ concern }) => concern !== undefined));
-      return onRun({ ...trial, aimed, selection, counts, warnings: found.map((it) => unshrunk(it, selection, aimed)) });
+    if (failure === undefined) {
+      this.#hasPassed = true;
+      const warnings = trial.warnings.map((it) => unshrunk(it, selection, aimed));
+      return onRun({ ...trial, aimed, selection, counts, warnings });
     }
     const isMisuse = yield* this.#isPlainMisuse(failure);
     if (isMisuse) {

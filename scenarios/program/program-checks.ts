@@ -10,7 +10,7 @@ import { isSituationName, type SituationName, situationNames, situations } from 
 import { type ProgramRule, programRuleNames } from "./rules/concern.ts";
 
 export interface ProgramChecks {
-  /** The rules that fail a run. With any of them, the verdict also needs the situations. Other findings are warnings. */
+  /** The rules that the user wants tested, so the verdict needs the situations. Any rule fails a run unless it is ignored. */
   readonly enforced: readonly ProgramRule[];
   /** The user has listed them, instead of asking for all. Each must then have something to judge. */
   readonly areNamed: boolean;

@@ -68,7 +68,7 @@ export class ProgramTally {
     this.#checks = checks;
   }
 
-  /** @param counts false: the run can only warn */
+  /** @param counts false: the verdict does not need the run */
   add(
     { judged, faultsMet, situation }: Observation,
     { counts, run }: { readonly counts: boolean; readonly run: RunResult },

@@ -59,6 +59,8 @@ export interface Observation {
   readonly hasAwaitedRecovery: boolean;
   /** Whether an instance has called the store. */
   readonly hasCalled: boolean;
+  /** Whether the program has asked for a client at all. */
+  readonly hasClient: boolean;
   readonly faultsMet: FaultsMet;
   readonly uses: readonly Use[];
   /** Only in a comparison. */
@@ -217,6 +219,7 @@ export class RunObserver {
       judged: judgedRules(evidence),
       hasAwaitedRecovery: this.#hasRecovered,
       hasCalled: Number.isFinite(lastCallMsOf(targets)),
+      hasClient: targets.networks.size > 0,
       faultsMet: faultsMetBy(faults.made, history, targets),
       uses: [...activity.uses],
       ...(purpose.type === "comparison" && { calm: calmUsesOf(activity, endedMs - lastMomentsMs) }),

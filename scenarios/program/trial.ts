@@ -75,7 +75,7 @@ export interface JudgedTrial {
   readonly run: RunResult;
   /** Undefined: the program returned, and all checks that count hold. */
   readonly failure: Failure | undefined;
-  /** The findings that do not count: rules that the user has not asked for, and ignored checks of the store. */
+  /** The findings of the ignored checks of the store. */
   readonly warnings: readonly Failure[];
 }
 
@@ -94,7 +94,7 @@ export function unshrunk(
 /** An error or a broken rule of the program becomes the first check of its failed run. */
 export function judgeTrial(
   { outcome, observation, run: whole, ...rest }: TrialResult<unknown>,
-  { enforced, ignored }: ProgramChecks,
+  { ignored }: ProgramChecks,
   describe: (error: unknown) => ErrorDescription,
 ): JudgedTrial {
   const { findings, suspicions, situation } = observation;
@@ -132,13 +132,13 @@ export function judgeTrial(
     const text = `the check ${check?.name} is ${check?.verdict}: ${check?.violations[0]?.text ?? check?.detail}`;
     return check && { ...rest, text, cause: undefined, run: withChecks(checks) };
   };
-  const broken = findings.find(({ rule }) => enforced.includes(rule));
+  const [broken] = findings;
   const failure =
     "error" in outcome && stopped === undefined
       ? ofProgram(describe(outcome.error), outcome.error, findings[0] ?? suspicions.find(isTelling))
       : (ofStore(counted) ?? (broken && ofRule(broken)));
   if (failure !== undefined) return { run: failure.run, failure, warnings: [] };
-  const warnings = [...findings.map(ofRule), ...[ofStore(ofMembers) ?? []].flat()];
+  const warnings = [ofStore(ofMembers) ?? []].flat();
   const idle = observation.hasCalled ? [] : [lackingResult(programCheck, "the program never called the store")];
   // A correct program may offer no target after the first situation of a pair.
   if (situation?.miss === undefined || isPairName(situation.situation))

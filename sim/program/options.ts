@@ -72,8 +72,8 @@ export interface SimulateOptions<Fixture = unknown> {
   /** Kinds of faults to generate, and faults with their times. Default: none. */
   readonly faults?: "all" | readonly (ProgramFaultKind | ProgramFault)[];
   /**
-   * The rules for programs that fail a run. With this option, a calm run and one run for each situation that applies
-   * precede the seeds, and `heal()` waits for the program's recovery. Default: their findings are warnings.
+   * The rules for programs that must be tested. With this option, a calm run and one run for each situation that applies
+   * precede the seeds, and `heal()` waits for the program's recovery. Without it, a broken rule fails a run too.
    */
   readonly checks?: "all" | readonly ProgramRule[];
   /** Names of rules, situations and checks of the store that do not count. Also "situations" for all, and "files". */

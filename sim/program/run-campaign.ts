@@ -40,7 +40,7 @@ export interface SimulatedRun<Result = unknown> extends RunResult {
   readonly result: Result;
   /** The faults of the plan that began before the program ended. */
   readonly faults: readonly ProgramFault[];
-  /** The findings that do not count, because the option `checks` or `ignore` says so. */
+  /** The findings of the checks of the store that the option `ignore` names. */
   readonly warnings: readonly string[];
   /** For the runs that the option `checks` adds: "calm", or the situation that the run has reached. */
   readonly situation?: AimedRunName;
@@ -102,11 +102,12 @@ export class SimulationRunner<Result> {
   /** The runs that the current task has passed. */
   readonly #finished: FinishedRun<Result>[] = [];
   readonly #runs: SimulatedRun<Result>[] = [];
-  /** The rules and checks that have given a warning. Each is printed once. */
+  /** The checks that have given a warning. Each is printed once. */
   readonly #warned = new Set<string | undefined>();
   /** By the history of their run. */
   readonly #requests = new WeakMap<object, TrialRequest>();
   #hasEndedDuringFaults = false;
+  #hasClient = false;
   #hasAnnounced = false;
 
   constructor(options: RunnerOptions<Result>) {
@@ -146,7 +147,7 @@ export class SimulationRunner<Result> {
     if (verdict !== "holds") {
       const first = untested.find(({ isRequired, kind }) => isRequired || kind === "doubt");
       const reason = `the verdict is unknown: ${judgement.problems[0]?.text ?? first?.reason}`;
-      if (this.#isAccepted(judgement)) say(`warning: ${reason}`);
+      if (this.#usesOnlyVirtualTime(judgement)) say(`warning: ${reason}`);
       else throw new MisuseError([reason, ...(await this.#options.environment.linesOfUntested(untested))].join("\n"));
     }
     // Not enumerable, so that the result still equals a plain list of its runs.
@@ -212,6 +213,7 @@ export class SimulationRunner<Result> {
     const report = reportAll ? { report: await environment.writeReport(run, { selection, out }) } : undefined;
     this.#discard(run);
     this.#hasEndedDuringFaults ||= done.endedMs < faultsForMs;
+    this.#hasClient ||= done.observation.hasClient;
     const history = this.#runs.length < histories ? run.history : [];
     const warnings = done.warnings.map(({ text }) => text);
     const { lessons } = done.observation;
@@ -251,12 +253,9 @@ export class SimulationRunner<Result> {
     return new SimulationFailure(message, { seed: run.seed, faults, report, cause });
   }
 
-  /**
-   * Released versions accept two programs that test too little, so these only get a warning: one that uses virtual time
-   * without the store, and one that outlasts the faults and so has met all that can hit it.
-   */
-  #isAccepted({ failed, problems }: Judgement): boolean {
+  /** A program that never asks for a client tests no use of the store. It must still outlast its faults. */
+  #usesOnlyVirtualTime({ failed, problems }: Judgement): boolean {
     const isHarmless = ({ name }: Problem): boolean => name === "faults" && !this.#hasEndedDuringFaults;
-    return failed.every(testedTooLittle) && problems.every(isHarmless);
+    return !this.#hasClient && failed.every(testedTooLittle) && problems.every(isHarmless);
   }
 }

@@ -44,6 +44,7 @@ function resultFor(
     judged: ["watch-lost"],
     hasAwaitedRecovery: true,
     hasCalled: true,
+    hasClient: true,
     faultsMet: { kinds: faults.map(({ fault }) => fault.fault), unnoticed: [] },
     uses: ["watches"],
     ...(purpose.type === "calm" && { lessons }),
@@ -174,14 +175,16 @@ test("the repeat of a situation that does not apply is refused with the reason",
   expect(() => carryOut({ settings })).toThrow("the situation watcher-away does not apply: no watch");
 });
 
-test.each<Answer>([bug, { findings: [lostWatch] }])("without checks, the first finding only warns: %#", (found) => {
-  const settings = { ...real, checks: withoutChecks };
-  expect(carryOut({ settings, answer: (name) => name === "holder-cut-off" && found })).toMatchObject({
-    finished: ["1", "2", "calm uncounted", "holder-cut-off uncounted warns"],
-    goals: ["verdict", "warnings", "warnings"],
-    failure: undefined,
-  });
-});
+test.each<Answer>([bug, { findings: [lostWatch] }])(
+  "without checks, a finding in a situation fails too: %#",
+  (found) => {
+    const settings = { ...real, checks: withoutChecks };
+    expect(carryOut({ settings, answer: (name) => name === "holder-cut-off" && found })).toMatchObject({
+      finished: ["1", "2", "calm uncounted"],
+      failure: { selection: "holder-cut-off" },
+    });
+  },
+);
 
 test.each([
   [true, ["calm", "members-down", "1", "2", "calm", "holder-cut-off"]],

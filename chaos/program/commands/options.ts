@@ -111,7 +111,7 @@ run, and the arguments are flags of go test. ./... runs the tests of all package
 A seed fails if a check does not hold, if an instance ends with another exit code
 than 0, or if the command of --beside, --during or --then does.
 
-Rules for --checks; without it, their findings are warnings:
+A run also fails if the program breaks one of these rules, unless --ignore names it:
 ${meanings(programRules)}
 
 With --checks, Faultline also creates these situations, each in a run of its own. A baseline
@@ -134,7 +134,7 @@ export function runCommand(): Command {
     .passThroughOptions()
     .option(
       "--checks <RULES>",
-      '"all", or a list of the rules below; a broken rule fails the command, and the situations below must be tested',
+      '"all", or a list of the rules below; each run waits for the recovery of the program, and the situations below must be tested',
       rulesOf,
     )
     .option(

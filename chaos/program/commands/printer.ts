@@ -7,7 +7,6 @@ import { dirname } from "node:path";
 import { linesOfProgramEnding } from "../../../reports/campaign/ending.ts";
 import type { JsonOutput } from "../../../reports/campaign/json-output.ts";
 import { Progress } from "../../../reports/cli/command.ts";
-import { exitCodes } from "../../../reports/exit-code.ts";
 import { type JudgedCampaign, judgeCampaign } from "../../../reports/explain/campaign/campaign.ts";
 import type { ListedRun } from "../../../reports/explain/campaign/causes.ts";
 import { explanationOf, shortened } from "../../../reports/explain/explanation.ts";
@@ -75,8 +74,7 @@ export class RunPrinter {
     this.#hasNamedTarget = true;
     const report = reportAll ? writeReport(run, { selection, out, test: this.#test }) : undefined;
     const texts = warnings.map(({ text }) => text);
-    const word = warnings.length > 0 && !counts ? "warning" : run.verdict;
-    if (counts || !json) this.#print(run, { aimed, word, report, warnings: texts });
+    if (counts || !json) this.#print(run, { aimed, report, warnings: texts });
     if (counts) this.#count(run, selection, report);
     if (report !== undefined && !json) this.#say(`  report ${report}`);
     for (const warning of warnings) {
@@ -93,7 +91,7 @@ export class RunPrinter {
     const { run, aimed, selection } = failure;
     const { message, report } = isNewCause ? explain(failure, this.#flags.out, this.#test) : {};
     discardLogs(run);
-    this.#print(run, { aimed, word: run.verdict, report, warnings: [] });
+    this.#print(run, { aimed, report, warnings: [] });
     this.#count(run, selection, report);
     if (message !== undefined) this.#note(`\nfailure  ${message}\n`);
   };
@@ -130,8 +128,6 @@ export class RunPrinter {
     const last = this.#counted.at(-1);
     const runs = last && report ? this.#counted.with(-1, { ...last, directory: dirname(report) }) : this.#counted;
     this.campaign = { ...campaign, runs };
-    // The repeat of a warning has no run that counts.
-    const isJudged = this.#counted.length > 0 || work.wasInterrupted === true;
     if (message !== undefined) this.#note(`\nfailure  ${message}\n`);
     for (const line of linesOfTests(summedTests(this.#counted.map(({ summary }) => summary)))) this.#say(line);
     // The report of a failure has the whole list already.
@@ -149,15 +145,15 @@ export class RunPrinter {
       ...[...(remarks?.warnings ?? []), this.#warningsText()].flatMap((text) => row("warning", text)),
       ...advice.flatMap((text) => row("note", text)),
     ];
-    const hasVerdict = isJudged && !this.#omitsVerdict;
+    const hasVerdict = !this.#omitsVerdict;
     const ending =
       hasVerdict && !json
         ? linesOfProgramEnding(this.campaign, { notes, page })
         : [...notes, ...(hasVerdict ? linesOfProblems(judgement) : [])];
     for (const line of shown(ending, this.#flags.verbose)) this.#say(line);
     this.#progress.clear();
-    if (json && isJudged) this.#json.conclude("command", judgement, page);
-    return isJudged ? exitCodeOfJudgement(judgement) : exitCodes.passed;
+    if (json) this.#json.conclude("command", judgement, page);
+    return exitCodeOfJudgement(judgement);
   }
 
   /** Call this last, also after an error. */
@@ -174,16 +170,14 @@ export class RunPrinter {
       this.#found?.report,
     );
     discardLogs(run);
-    this.#print(run, { aimed, word: run.verdict, report, warnings: [] });
+    this.#print(run, { aimed, report, warnings: [] });
     const caveat = "\n\nThe repeat command makes the same faults. Timing is real, so the result can differ.";
     return { message: `${message}${run.world === "real" ? caveat : ""}`, report };
   }
 
   #warningsText(): string {
     const { size } = this.#warned;
-    const remedy =
-      this.#flags.checks === undefined ? "; with --checks all, findings about the program fail the command" : "";
-    return size === 0 ? "" : `${size} ${size === 1 ? "finding does" : "findings do"} not count${remedy}`;
+    return size === 0 ? "" : `${size} ${size === 1 ? "finding does" : "findings do"} not count, because of --ignore`;
   }
 
   #count(run: RunResult, selection: string, report: string | undefined): void {
@@ -191,7 +185,7 @@ export class RunPrinter {
     this.#counted.push({ summary, directory: report && dirname(report) });
   }
 
-  #print(run: RunResult, { aimed, word, report, warnings }: Line): void {
+  #print(run: RunResult, { aimed, report, warnings }: Line): void {
     const named = { ...run, ...originOf(aimed), scenario: this.#test.name };
     if (this.#flags.json) {
       const more = { ...(aimed && { situation: aimed }), ...(warnings.length > 0 && { warnings }) };
@@ -201,7 +195,9 @@ export class RunPrinter {
       return;
     }
     const faults = totalOf(accountOfRun(run).account.faults);
-    this.#say(`${headlineOf(named, word)}, ${faults} ${faults === 1 ? "fault" : "faults"}${testCountsText(run.tests)}`);
+    this.#say(
+      `${headlineOf(named, run.verdict)}, ${faults} ${faults === 1 ? "fault" : "faults"}${testCountsText(run.tests)}`,
+    );
   }
 
   #say(line: string): void {
@@ -225,7 +221,6 @@ export class RunPrinter {
 
 interface Line {
   readonly aimed: AimedRunName | undefined;
-  readonly word: string;
   readonly report: string | undefined;
   readonly warnings: readonly string[];
 }

@@ -33,11 +33,14 @@ test("with --checks, a service that never registers again fails in the situation
   expect(code).toBe(1);
 });
 
-test("without --checks, that finding is a warning, and the JSON has only the seeds", async () => {
+test("without --checks, that situation follows the seeds, and fails the command too", async () => {
   const { code, stdout, stderr } = await start([...aimed, "--json"], [node, "register.mjs"]).ended;
-  expect(jsonLines(stdout)).toMatchObject([{ seed: 1, verdict: "holds" }]);
-  expect(stderr).toMatch(/^warning: leased-key-lost: instance 1 .*^warning .* with --checks all/ms);
-  expect(code).toBe(0);
+  expect(jsonLines(stdout)).toMatchObject([
+    { seed: 1, verdict: "holds" },
+    { situation: "holder-cut-off", verdict: "violated" },
+  ]);
+  expect(stderr).toMatch(/^failure +leased-key-lost: instance 1 /m);
+  expect(code).toBe(1);
 });
 
 test("with --checks, a server that ends with exit code 0 after a fault has failed", async () => {

@@ -42,12 +42,14 @@ test("a simulation whose program ends before its first fault has no verdict", as
   await expect(simulate({ faults: ["clockAhead"] }, ({ sleep }) => sleep(9_000))).rejects.toThrow("with spawn()");
 });
 
-test("a program that outlasts faults which find nothing to hit passes with a warning", async () => {
+test("a program that outlasts faults which find nothing to hit passes only if it has no client", async () => {
   const write = vi.spyOn(process.stderr, "write").mockReturnValue(true);
   onTestFinished(() => write.mockRestore());
   const options = { seeds: 2, faults: ["processCrashes", "slowClients"], faultsForMs: 500 } as const;
   expect(await simulate(options, ({ sleep }) => sleep(600))).toHaveLength(2);
   expect(write).toHaveBeenCalledWith(expect.stringContaining("warning: the verdict is unknown: faults were requested"));
+  const idle = simulate(options, ({ connect, sleep }) => sleep(600).then(() => connect()));
+  await expect(idle).rejects.toThrow("the verdict is unknown: faults were requested");
 });
 
 test.each([2, 4])("an abort in run %i, during shrinking, leaves the smallest failure so far", async (last) => {

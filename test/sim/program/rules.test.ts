@@ -172,18 +172,10 @@ const afterLongCut =
     end();
   };
 
-test("without the option checks, a finding is a warning, and a rule that is ignored gives none", async () => {
-  const write = vi.spyOn(process.stderr, "write").mockReturnValue(true);
-  onTestFinished(() => write.mockRestore());
-  const program = afterLongCut(() => {});
-  const runs = await simulate({ faults: longCut, progress: false }, program);
-  expect(runs).toMatchObject([{ verdict: "holds", warnings: [expect.stringMatching(/^leased-key-lost: p1 /)] }]);
-  expect(await simulate({ faults: longCut, progress: false, ignore: ["leased-key-lost"] }, program)).toMatchObject([
-    { warnings: [] },
-  ]);
-  expect(write.mock.calls).toEqual([
-    [expect.stringMatching(/^simulate: warning with FAULTLINE_SEED=1: leased-key-lost/)],
-  ]);
+test("without the option checks, a broken rule fails the run too, unless it is ignored", async () => {
+  const [program, options] = [afterLongCut(() => {}), { faults: longCut, progress: false, shrink: false } as const];
+  await expect(simulate({ ...options, out: temporaryOut() }, program)).rejects.toThrow(/^leased-key-lost: p1 /);
+  expect(await simulate({ ...options, ignore: ["leased-key-lost"] }, program)).toMatchObject([{ verdict: "holds" }]);
 });
 
 test("the explanation of the program's own error marks the instance that has lost its lease", async () => {

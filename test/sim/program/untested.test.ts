@@ -63,4 +63,5 @@ test("a program that never calls the store does not hold, but may use virtual ti
   expect(write.mock.calls).toEqual([
     ["simulate: warning: the verdict is unknown: the program never called the store\n"],
   ]);
+  await expect(simulate(quiet, async ({ connect }) => void connect())).rejects.toThrow("never called the store");
 });
