@@ -163,12 +163,12 @@ export class Snapshots {
     if (!membersOf(membership.configuration).includes(from)) return;
     if (this.#raft.recoveryStatus !== "normal" && voters.every((id) => id === this.#raft.id)) return;
     reached("disk/repair-without-leader", this.#raft.leaderId === undefined);
-    for (const chunk of this.#repairs.start(from, noTerm)) this.#outbox.send(chunk);
+    for (const chunk of this.#repairs.start(from, noTerm)) this.#send(chunk);
   }
 
   handleReply(reply: SnapshotChunkReply): void {
     if (reply.term === noTerm) {
-      for (const chunk of this.#repairs.handleReply(reply, noTerm)) this.#outbox.send(chunk);
+      for (const chunk of this.#repairs.handleReply(reply, noTerm)) this.#send(chunk);
       this.#repairs.endIfDelivered(reply.from);
       return;
     }
@@ -195,7 +195,7 @@ export class Snapshots {
     const { messages, aborted } = this.#out.tick(this.#raft.term, delivering, this.#isResponding);
     for (const message of messages) this.#send(message);
     for (const to of aborted) this.#raft.snapshotAborted(to);
-    for (const message of this.#repairs.tick(noTerm, delivering).messages) this.#outbox.send(message);
+    for (const message of this.#repairs.tick(noTerm, delivering).messages) this.#send(message);
     this.#in.dropObsolete(this.#raft);
     this.#keptTicks += 1;
     if (this.#keptTicks >= releaseTimeouts * this.#config.electionTicks && !this.isInstalling) this.#dropEntries();

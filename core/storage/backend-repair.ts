@@ -12,7 +12,8 @@ import { reached } from "../coverage/reached.ts";
 import { indexOf, type LogIndex, type MemberId, noIndex, noTerm, type Term } from "../ids.ts";
 import type { PeerMessage } from "../peer/message.ts";
 import type { Backend, Checksum } from "../ports.ts";
-import type { AppendRejected, SnapshotChunk } from "../raft/message.ts";
+import { termWithTwoLeaders, withTerm } from "../raft/lineage.ts";
+import type { AppendRejected, Lineage, SnapshotChunk } from "../raft/message.ts";
 import { type Damage, readLog } from "./log-reader.ts";
 import type { LogSegment } from "./log-store.ts";
 import { SnapshotInbox } from "./snapshot.ts";
@@ -50,6 +51,8 @@ export class BackendRepair {
   readonly #log: Damage["before"];
   /** The snapshot must end after this index. */
   readonly #after: LogIndex;
+  /** The terms that begin in the log. The marks of earlier ones are only in the damaged backend. */
+  readonly #lineage: Lineage = [];
   readonly #peers: MemberId[] = [];
   #leaderTerm: Term = noTerm;
   #ticks = 0;
@@ -63,6 +66,10 @@ export class BackendRepair {
     const log = readLog(options.segments);
     this.#log = log.ok ? log : log.damage?.before;
     this.#after = indexOf(Math.max(1, (this.#log?.base.index ?? 0) - 1));
+    for (let position = 0; position < (this.#log?.entries.length ?? 0); position++) {
+      const entry = this.#log?.entries.at(position);
+      if (entry?.kind === "empty") this.#lineage = withTerm(this.#lineage, entry);
+    }
     for (const member of options.members) this.noteMember(member);
   }
 
@@ -110,9 +117,10 @@ export class BackendRepair {
     if (id !== this.#options.memberId && !this.#peers.includes(id)) this.#peers.push(id);
   }
 
-  /** A snapshot that contradicts a committed entry would make the start drop this member's log. */
-  #accepts({ from, snapshotIndex, snapshotTerm }: SnapshotChunk): boolean {
+  /** A snapshot that contradicts a committed entry would make the start drop the log, or join two histories. */
+  #accepts({ from, snapshotIndex, snapshotTerm, lineage = [] }: SnapshotChunk): boolean {
     if (from !== (this.source ?? from) || snapshotIndex <= this.#after) return false;
+    if (termWithTwoLeaders(this.#lineage, lineage, noIndex) !== undefined) return false;
     if (this.#log === undefined || snapshotIndex > this.#log.hardState.commitIndex) return true;
     const { base, entries } = this.#log;
     const term = snapshotIndex === base.index ? base.term : entries.at(snapshotIndex - base.index - 1)?.term;
