@@ -208,7 +208,10 @@ async function main([name, ...argv]: readonly string[]): Promise<number> {
   }
   const command = commands.find((other) => other.name === name);
   // The programs of etcd print stored values exactly as their originals do.
-  if (!command?.name.startsWith("etcd")) for (const stream of [process.stdout, process.stderr]) escapeControls(stream);
+  if (!command?.name.startsWith("etcd")) {
+    for (const stream of [process.stdout, process.stderr]) escapeControls(stream);
+    (await import("./reports/secrets.ts")).maskTerminal();
+  }
   if (command !== undefined) return command.run(argv);
   if (["--help", "-h", "help", "--help-all"].includes(name)) {
     process.stdout.write(usage(name === "--help-all" || argv[0] === "all"));

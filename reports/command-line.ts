@@ -1,10 +1,12 @@
 /*
  * Writes commands that a user can paste into a new shell, in the same directory.
  */
+
 import { basename, join, sep } from "node:path";
 import { fileURLToPath } from "node:url";
 import { shellWord } from "../core/text.ts";
 import type { Variables } from "../scenarios/history/tested.ts";
+import { shellWordWithoutSecrets } from "./secrets.ts";
 
 /** Every shell has these, with values that fit its own machine. */
 const ofEveryShell = ["PATH", "HOME", "PWD", "USER", "TMPDIR", "SHELL"];
@@ -19,7 +21,7 @@ const secretValue = /:.*@|(?:pass\w*|pwd|secret|token|key)\s*[=:]/is;
  */
 export function faultlineLine(args: readonly string[], environment: Variables = {}): string {
   const words = [...(needsNpx() ? ["npx"] : []), "faultline", ...args];
-  return `${assignments({ ...mentionedVariables(args), ...environment })}${words.map(shellWord).join(" ")}`;
+  return `${assignments({ ...mentionedVariables(args), ...environment })}${words.map(shellWordWithoutSecrets).join(" ")}`;
 }
 
 /** The plan in a command of {@link faultlineLine}, as one word of `shellWord`. */
@@ -45,7 +47,7 @@ export const flagsOfMode = ({
 /** `NAME=value ` for each variable. The shell takes a secret from its own environment, or says that it is missing. */
 export const assignments = (variables: Variables = {}): string =>
   Object.entries(variables)
-    .map(([name, value]) => `${name}=${isSecret(name, value) ? `"\${${name}?}"` : shellWord(value)} `)
+    .map(([name, value]) => `${name}=${isSecret(name, value) ? `"\${${name}?}"` : shellWordWithoutSecrets(value)} `)
     .join("");
 
 const isSecret = (name: string, value: string): boolean => secretName.test(name) || secretValue.test(value);

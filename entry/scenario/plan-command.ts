@@ -2,6 +2,7 @@
  * Gives a plan to `faultline drill` or `faultline replay`. They run in a process of their own, so the load of a drill
  * neither waits for the user's test nor meets its fake timers.
  */
+
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -9,6 +10,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { commandFile } from "../../reports/cli/bundles.ts";
+import { knownSecrets } from "../../reports/secrets.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
 import { serialisePlan } from "../../scenarios/plan/plan-format.ts";
 import { isRecord } from "../../scenarios/shape.ts";
@@ -71,7 +73,7 @@ async function withTemporaryFile<Result>(name: string, use: (file: string) => Pr
 async function outputsOf(words: readonly string[], signal: AbortSignal | undefined): Promise<[string, string]> {
   const child = spawn(process.execPath, [commandFile, ...words], {
     // The test decides what the summary of a CI job shows.
-    env: { ...process.env, GITHUB_STEP_SUMMARY: undefined, GITHUB_ACTIONS: undefined },
+    env: { ...process.env, ...knownSecrets().variables, GITHUB_STEP_SUMMARY: undefined, GITHUB_ACTIONS: undefined },
     stdio: ["ignore", "pipe", "pipe"],
   });
   const interrupt = (): void => void child.kill("SIGINT");

@@ -6,6 +6,7 @@
 import { existsSync } from "node:fs";
 import { UsageError } from "../../reports/exit-code.ts";
 import { plannedTargetOf } from "../../reports/files/scenario-file/compile-store.ts";
+import { targetWithoutSecrets } from "../../reports/secrets.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
 import type { RunResult } from "../../scenarios/run.ts";
 import { isPromised } from "../../scenarios/store/search/repertoire.ts";
@@ -36,7 +37,7 @@ const stores = new Map<string, Promise<SimulatedStore>>();
 /** Compiles each target once. @param out gets a run without faults that fails @throws an error for the user */
 export function simulatedStoreOf(target: string, kind: GuestKind | undefined, out: string): Promise<SimulatedStore> {
   const key = `${process.cwd()} ${kind} ${target}`;
-  const store = stores.get(key) ?? load(target, kind, out);
+  const store = stores.get(key) ?? load(targetWithoutSecrets(target), kind, out);
   stores.set(key, store);
   return store;
 }

@@ -2,8 +2,11 @@
  * Shared by all commands that read their options with commander: start, option parsers, progress. Results go to
  * standard output, everything else to standard error.
  */
+
 import { Command, InvalidArgumentError } from "commander";
+import { valuesInWords } from "../../scenarios/secrets/command-values.ts";
 import { exitCodeOf } from "../exit-code.ts";
+import { beginSecrets, hideSecretsAmong, targetWithoutSecrets } from "../secrets.ts";
 import { eraseLine } from "../terminal.ts";
 
 /** A command that throws after its help or an error, instead of ending the process. */
@@ -37,13 +40,19 @@ export async function runVerb(
   act: (...args: never[]) => number | Promise<number>,
 ): Promise<number> {
   try {
+    beginSecrets();
+    hideSecretsAmong(valuesInWords(argv));
     prepareHelp(program, asksFullHelp(argv));
     program.parse([...argv], { from: "user" });
     // With `--search-s 0`, a template can turn its search off. Each command sees that as an absent flag.
-    const { searchS, ...others } = program.opts();
+    const { searchS, target, ...others } = program.opts();
     return await Reflect.apply(act, undefined, [
       ...program.processedArgs,
-      { ...others, ...(searchS > 0 && { searchS }) },
+      {
+        ...others,
+        ...(searchS > 0 && { searchS }),
+        ...(target !== undefined && { target: targetWithoutSecrets(target) }),
+      },
     ]);
   } catch (error) {
     return exitCodeOf(error);

@@ -15,6 +15,7 @@ import type { ListedRun } from "../explain/campaign/causes.ts";
 import { type Coverage, mergeCoverage } from "../explain/campaign/coverage.ts";
 import type { RunTotals } from "../explain/campaign/totals.ts";
 import type { ExplainedSummary, Explanation } from "../explain/explanation.ts";
+import { masked } from "../secrets.ts";
 import { replaceTextFile, requireOutputFile, writingTo } from "./output.ts";
 import { nameWithoutTarget, runNameOf } from "./run-path.ts";
 import { isShard, shardsMax } from "./shard-number.ts";
@@ -57,7 +58,7 @@ type MergedShards = CampaignRuns & Required<Pick<CampaignRuns, "missingShards">>
 
 /** Replaces the file atomically, so that a merge never reads half of it. */
 export function writeBlob(path: string, blob: ShardBlob): void {
-  replaceTextFile(path, `${JSON.stringify(blob)}\n`, { sync: true });
+  replaceTextFile(path, `${JSON.stringify({ ...blob, config: masked(blob.config) })}\n`, { sync: true });
 }
 
 /**

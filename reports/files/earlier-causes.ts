@@ -7,6 +7,7 @@
  * Versions 1 and 2 also gave a run one cause for all checks of the stored data, and did not tell a crash of all members
  * from that of one.
  */
+
 import { assertionsCheck } from "../../scenarios/drive/assertions.ts";
 import { failedFunctionOf } from "../../scenarios/drive/logs/crash-log.ts";
 import { causeTextOf, type Finding, recordableCausesOf } from "../../scenarios/findings/causes.ts";
@@ -14,6 +15,7 @@ import { compactedRead, deniedWrite, type StoreOnset } from "../../scenarios/fin
 import { asRecorded, type Crash, crashTextOf } from "../../scenarios/findings/crashes.ts";
 import { type Evidence, storeChecks } from "../../scenarios/findings/store-findings.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
+import { fitsMasked } from "../../scenarios/secrets/mask.ts";
 import { fileNameOf } from "./run-directory.ts";
 
 export type EarlierRecord = { readonly plan: AnyPlan } & (
@@ -38,7 +40,7 @@ export function excuses(record: EarlierRecord, present: Finding): boolean {
 
 function excusesInVersion4({ cause, example }: { readonly cause: string; readonly example: string }, finding: Finding) {
   const { violation } = finding;
-  if (violation.signature === undefined) return recordableCausesOf(finding).includes(cause);
+  if (violation.signature === undefined) return recordableCausesOf(finding).some((it) => fitsMasked(cause, it));
   if (violation.signature.earlier === undefined) return false;
   const { reason, others, lines, function: name, literal } = violation.signature.earlier;
   const rule = `${causeTextOf({ ...finding, violation: { ...violation, identity: "" } })}: `;

@@ -10,9 +10,11 @@ import {
   projectFileName,
   projectSettings,
 } from "../../scenarios/folder/project.ts";
+import type { NamedValue } from "../../scenarios/secrets/secrets.ts";
 import { issueText, type Shape } from "../../scenarios/shape.ts";
 import { UsageError } from "../exit-code.ts";
 import { isReadable, mayAccess } from "../paths.ts";
+import { withSecretValues } from "../secrets.ts";
 import { readEnvFile } from "./env-file.ts";
 import { readJsonFile } from "./text-file.ts";
 
@@ -65,13 +67,13 @@ function targetOfProject(path: string, ofTarget: FolderTarget["typed"]): FolderT
   if (missing !== undefined) throw new UsageError(`${file}: ${missing} is no readable file; correct the field "files"`);
   if (isManifest(first)) throw new UsageError(manifestText(first));
   const lines = isReadable(envFile) ? readEnvFile(envFile) : [];
-  const pairs = (settings.settings ?? []).map((text) => {
-    const [, name, given] = /^(\w+)=(.*)$/s.exec(text) ?? [];
+  const pairs = (settings.settings ?? []).map((text): NamedValue => {
+    const [, name, given = ""] = /^(\w+)=(.*)$/s.exec(text) ?? [];
     if (name === undefined) throw new UsageError(`${file}: "${text}" is no setting; write NAME=value`);
     return [name, given];
   });
   const typed = {
-    ...Object.fromEntries(pairs),
+    ...Object.fromEntries(withSecretValues(pairs)),
     ...Object.fromEntries(lines.map(({ name, value }) => [name, value])),
     ...ofTarget,
   };
@@ -106,13 +108,13 @@ export const composeNameIn = (path: string): string | undefined =>
 
 /** A comma belongs to a value unless another setting follows it. */
 function typedSettings(path: string, list: string | undefined): FolderTarget["typed"] {
-  const pairs = (list?.split(/,(?=[\w-]+=)/) ?? []).map((pair) => {
-    const [, name, value] = /^([\w-]+)=(.*)$/s.exec(pair) ?? [];
+  const pairs = (list?.split(/,(?=[\w-]+=)/) ?? []).map((pair): NamedValue => {
+    const [, name, value = ""] = /^([\w-]+)=(.*)$/s.exec(pair) ?? [];
     if (name === undefined)
       throw new UsageError(`${path}: "${pair}" is no setting; write ${path}:NAME=value,NAME=value`);
     return [name, value];
   });
-  return Object.fromEntries(pairs);
+  return Object.fromEntries(withSecretValues(pairs));
 }
 
 /** Returns a message if the folder describes its services for Kubernetes. */

@@ -5,6 +5,7 @@
  *
  * `--excuse` adds a new cause to its directory, so a second attempt passes. `--accepted` writes it below `--out` instead.
  */
+
 import { createHash } from "node:crypto";
 import { existsSync } from "node:fs";
 import { join, resolve } from "node:path";
@@ -13,6 +14,7 @@ import { causeTextOf, type Finding, recordableCausesOf } from "../../scenarios/f
 import { signatureText } from "../../scenarios/log/signature.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import type { RunCause } from "../../scenarios/run.ts";
+import { fitsMasked } from "../../scenarios/secrets/mask.ts";
 import { isRecord } from "../../scenarios/shape.ts";
 import { UsageError } from "../exit-code.ts";
 import { type EarlierRecord, excuses } from "./earlier-causes.ts";
@@ -74,7 +76,9 @@ export class KnownCauses {
 
   /** The name of the directory that excuses the finding; undefined if its cause is new. */
   nameOf(finding: Finding): string | undefined {
-    const [exact] = recordableCausesOf(finding).flatMap((cause) => this.#nameByCause.get(cause) ?? []);
+    const [exact] = recordableCausesOf(finding).flatMap(
+      (cause) => [...this.#nameByCause].find(([recorded]) => fitsMasked(recorded, cause))?.[1] ?? [],
+    );
     const name = exact ?? (finding.isVague ? undefined : this.#anchoredNameOf(finding));
     return name ?? [...this.#earlier].find(([, record]) => excuses(record, finding))?.[0];
   }
@@ -84,7 +88,7 @@ export class KnownCauses {
     const general = withoutLines(finding);
     return [...this.#anchored].find(
       ([, { causeWithoutLines, anchors, plan }]) =>
-        causeWithoutLines === general && this.#sources.isAt(place, anchors, plan),
+        fitsMasked(causeWithoutLines, general) && this.#sources.isAt(place, anchors, plan),
     )?.[0];
   }
 

@@ -8,6 +8,7 @@ import { type AnyPlan, isStepPlan, parseAnyPlan } from "../../scenarios/plan/any
 import type { RecordedRun } from "../../scenarios/plan/plan.ts";
 import { programScenario } from "../../scenarios/program/program-cluster.ts";
 import { UsageError } from "../exit-code.ts";
+import { targetWithoutSecrets } from "../secrets.ts";
 import { foundStoreOf } from "./scenario-file/compile-store.ts";
 import { readTextFile } from "./text-file.ts";
 
@@ -42,8 +43,11 @@ export function readPlanFile(path: string, option = ""): PlanFile {
   if (isStepPlan(reading.plan)) return { plan: reading.plan, file, recorded: {}, tool, node };
   const { digest, projectFiles, ...plan } = reading.plan;
   const recorded = { ...(digest && { digest }), ...(projectFiles && { projectFiles }) };
+  // The plan of an earlier release can have the value of a secret.
+  const store = plan.store && foundStoreOf({ ...plan.store, target: targetWithoutSecrets(plan.store.target) }, file);
+  const folder = plan.folder && { ...plan.folder, target: targetWithoutSecrets(plan.folder.target) };
   return {
-    plan: plan.store ? { ...plan, store: foundStoreOf(plan.store, file) } : plan,
+    plan: { ...plan, ...(store && { store }), ...(folder && { folder }) },
     file,
     recorded,
     tool,

@@ -18,6 +18,7 @@ import { eventSteps, nearbySteps, untilQuoted } from "../explain/program/event-s
 import { faultSteps } from "../explain/program/fault-steps.ts";
 import { concernSteps, operationSteps } from "../explain/program/operation-steps.ts";
 import { slowCallsText } from "../explain/program/slow-calls.ts";
+import { masked } from "../secrets.ts";
 import { fileNameOf, RunDirectory } from "./run-directory.ts";
 
 /** Events and operations fill the story up to this number of steps, before the error. Faults are never left out. */
@@ -38,11 +39,12 @@ export type { TestName };
  * @param replaced the page of the same failure before it was shrunk
  */
 export function explain(
-  failure: ProgramFailure,
+  found: ProgramFailure,
   out: string,
   given: TestName,
   replaced?: string,
 ): { readonly message: string; readonly report: string | undefined } {
+  const failure = masked(found);
   const { run, selection, text } = failure;
   const test = failure.property === undefined ? given : { ...given, command: `${given.command}  # ${propertyAdvice}` };
   const story = storyOf(failure);
@@ -89,18 +91,14 @@ export function writeReport(run: RunResult, { selection, out, test, replaced }: 
   return join(path, "report.html");
 }
 
-/** The run as reports name it. */
-export const namedRun = (run: RunResult, selection: string, test: TestName): RunResult => ({
-  ...run,
-  ...originOf(selection),
-  scenario: test.name,
-  repeat: repeatOf(run, selection, test),
-});
+/** The run as reports name it, without secrets. */
+export const namedRun = (run: RunResult, selection: string, test: TestName): RunResult =>
+  masked({ ...run, ...originOf(selection), scenario: test.name, repeat: repeatOf(run, selection, test) });
 
 /** The hash separates tests of the same name in different files, and different plans of one seed. */
 export function reportPathOf(out: string, { name, command }: TestName, last: string): string {
   const hash = createHash("sha256").update(command).digest("hex").slice(0, 4);
-  return resolve(out, fileNameOf(`${name.slice(0, 60)} ${hash} ${last}`));
+  return resolve(out, fileNameOf(`${masked(name).slice(0, 60)} ${hash} ${last}`));
 }
 
 /** The concern of a failure is its own rule, or a likely cause of the program's error. */
@@ -202,4 +200,5 @@ function writeRun(path: string, { memberLogs, ...run }: RunResult): void {
   directory.writeVerdict({ ...run, checks });
   if (memberLogs === undefined) return;
   cpSync(memberLogs, join(path, "members"), { recursive: true });
+  directory.maskLogs();
 }

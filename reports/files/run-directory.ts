@@ -25,6 +25,7 @@ import { timedLineOf } from "../explain/history/log-steps.ts";
 import { drillTextOf, issueTextOf } from "../page/issue-text.ts";
 import { junitOf } from "../page/junit.ts";
 import { pageOf } from "../page/page.ts";
+import { maskLogs } from "./mask-logs.ts";
 import { createDirectory, replaceTextFile, writingTo } from "./output.ts";
 import { readJsonFile } from "./text-file.ts";
 
@@ -96,6 +97,11 @@ export class RunDirectory {
         lines.flatMap((line) => (line.lane === member ? `${timedLineOf(line)}\n` : [])),
       );
     }
+  }
+
+  /** Call it when the processes that write the logs have ended. */
+  maskLogs(): void {
+    for (const name of ["members", commandLog]) maskLogs(join(this.path, name));
   }
 
   openHistory(): HistoryWriter {

@@ -20,6 +20,7 @@ import { asProcessTypes, readProcfile } from "../../scenarios/folder/procfile.ts
 import { readSettings } from "../../scenarios/folder/settings.ts";
 import { UsageError } from "../exit-code.ts";
 import { isExecutable, isReadable, mayAccess } from "../paths.ts";
+import { hideSecrets, secretsNamedIn } from "../secrets.ts";
 import { readEnvFile, variablesOfProject } from "./env-file.ts";
 import { secretsOfFolder } from "./folder-secrets.ts";
 import {
@@ -123,10 +124,11 @@ export function readFolderWith(target: string, named: NamedServices, findCertifi
     services.map(({ name }) => name),
   );
   if ("problem" in read) throw new UsageError(`${target}: ${read.problem}`);
-  const settings = { ...read, variables: { ...named.variables, ...read.variables } };
+  const variables = { ...named.variables, ...read.variables };
   requireExecutable(commands.map((name) => join(path, name)));
-  const texts = commands.map((name) => readCommand(join(path, name), searchPathOf(settings)));
+  const texts = commands.map((name) => readCommand(join(path, name), searchPathOf({ variables })));
   const scripts = [...texts.filter((text) => text.startsWith("#!")), ...named.scripts];
+  const settings = { ...read, variables: { ...variables, ...Object.fromEntries(scripts.flatMap(secretsNamedIn)) } };
   const helpers = helpersOf({ path, home }, names, scripts);
   const hash = hashOfTexts([JSON.stringify([commands, named.identity, settings]), ...texts, ...helpers]);
   const contents = [...scripts, ...Object.values(settings.variables)]
@@ -167,7 +169,8 @@ export function readFolderWith(target: string, named: NamedServices, findCertifi
   if (lack !== undefined)
     throw new UsageError(`${path} ${lack}${compose && folder.commands.length === 0 ? noCommandsInContainers : ""}`);
   tellOfShellVariables(folder, compose ? scripts.filter((it) => !named.scripts.includes(it)) : scripts);
-  return { ...folder, secrets: secretsOfFolder(folder, parsed.path, scripts) };
+  hideSecrets(secretsOfFolder(folder, parsed.path, scripts));
+  return folder;
 }
 
 /** A set-up for Antithesis keeps its tests in subfolders, as in test/v1/NAME. */

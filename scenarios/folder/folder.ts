@@ -79,8 +79,6 @@ export interface TestFolder extends FolderSettings {
   readonly copy?: CopySettings;
   /** Absent: the folder has the services itself. */
   readonly project?: FolderProject;
-  /** The values that its results hide. They are no part of `hash`. */
-  readonly secrets?: readonly string[];
   /** Its scripts, or the files that they name, mention the report `antithesis_setup`. */
   readonly mayReportSetup?: boolean;
   /** When each of its certificates is valid, in milliseconds since 1970. */

@@ -6,6 +6,7 @@
 import type { Piscina } from "piscina";
 import { UsageError } from "../../reports/exit-code.ts";
 import { interruptibleSeries } from "../../reports/interruptible.ts";
+import { knownSecrets } from "../../reports/secrets.ts";
 import { isTimeUp } from "../../scenarios/drive/time-up.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import type { RunResult, Trace } from "../../scenarios/run.ts";
@@ -156,7 +157,10 @@ export class Pool {
   ): Promise<Exclude<Awaited<ReturnType<typeof loadStore>>, Refusal>> {
     this.#starting ??= startThreads(this.#options, this.slowRuns);
     const threads: Piscina = await this.#starting;
-    const loaded: Awaited<ReturnType<typeof loadStore>> = await threads.run({ target, choice }, { name: "loadStore" });
+    const loaded: Awaited<ReturnType<typeof loadStore>> = await threads.run(
+      { target, choice, secrets: knownSecrets() },
+      { name: "loadStore" },
+    );
     if ("usageError" in loaded) throw new UsageError(loaded.usageError);
     return loaded;
   }

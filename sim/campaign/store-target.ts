@@ -10,6 +10,7 @@ import { callUsersCode } from "../../reports/cpu-limit/users-code.ts";
 import { UsageError } from "../../reports/exit-code.ts";
 import { bundleStore } from "../../reports/files/scenario-file/bundle-store.ts";
 import { plannedTargetOf, storePathOf } from "../../reports/files/scenario-file/compile-store.ts";
+import { withSecretValues } from "../../reports/secrets.ts";
 import { type MachineVersion, newestMachine } from "../../scenarios/plan/machine-version.ts";
 import type { PlannedStore } from "../../scenarios/plan/plan.ts";
 import { factsOf, type StoreFacts } from "../../scenarios/store/facts.ts";
@@ -37,7 +38,7 @@ export async function storeTargetOf(
 ): Promise<Required<Pick<GuestTarget, "builds" | "store">>> {
   const named = readStoreName(text);
   if ("problem" in named) throw new UsageError(named.problem);
-  const { name, settings } = named;
+  const [{ name }, settings] = [named, withSecretValues(named.settings)];
   const [path, advice] = [realpathSync(storePathOf(named)), drillAdvice(text)];
   const bundled = { name, path, settings, ...(await bundleStore(path, advice)) };
   const hash = hashOf(JSON.stringify([bundled.hash, settings]));

@@ -16,6 +16,7 @@ import type { DrillTrial } from "../../reports/explain/drill-trial.ts";
 import { replaceTextFile } from "../../reports/files/output.ts";
 import { readRun } from "../../reports/files/read-run.ts";
 import { readShrunk } from "../../reports/files/run-directory.ts";
+import { knownSecrets } from "../../reports/secrets.ts";
 import { isOnlySimulated } from "../../scenarios/drive/checks/table.ts";
 import { isTimeUp } from "../../scenarios/drive/time-up.ts";
 import { causeOf, symptomsOf } from "../../scenarios/findings/causes.ts";
@@ -155,7 +156,7 @@ export async function runDrill(
   signal.throwIfAborted();
   const child = spawn(process.execPath, [commandFile, "drill", ...flags, ...releases], {
     // The summary of a CI job must not show a drill that holds as its result.
-    env: { ...process.env, FAULTLINE_ETCD: first, GITHUB_STEP_SUMMARY: undefined },
+    env: { ...process.env, ...knownSecrets().variables, FAULTLINE_ETCD: first, GITHUB_STEP_SUMMARY: undefined },
     stdio: ["ignore", "pipe", "pipe"],
     // Ctrl-C must reach the drill only once, because it skips its cleaning up at a second signal.
     detached: true,

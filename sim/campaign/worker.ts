@@ -10,6 +10,7 @@ import { builtInScenario } from "../../reports/files/scenario-file/built-in.ts";
 import type { CompiledScenario } from "../../reports/files/scenario-file/compile.ts";
 import { planOfFile, verifiedPlanOfFile } from "../../reports/files/scenario-file/load.ts";
 import { withinMs } from "../../reports/interruptible.ts";
+import { beginSecrets, type Secrets } from "../../reports/secrets.ts";
 import { doubtsIn } from "../../scenarios/findings/untested.ts";
 import type { Inquiry, Survey } from "../../scenarios/folder/search/points.ts";
 import { faultCountsOf } from "../../scenarios/history/figures.ts";
@@ -83,8 +84,10 @@ export type BatchOutcome = readonly TaskOutcome[] | Refusal;
 export type TraceTask = { readonly plan: Plan } & Omit<TraceOptions, "debug" | "onDisks">;
 
 /** Evaluates a store file for a caller whose own globals must not be replaced. */
-export const loadStore = ({ target, choice }: { readonly target: string; readonly choice: GuestChoice }) =>
-  storeTargetOf(target, choice).catch(usageErrorOf);
+export function loadStore(task: { readonly target: string; readonly choice: GuestChoice; readonly secrets: Secrets }) {
+  beginSecrets(task.secrets);
+  return storeTargetOf(task.target, task.choice).catch(usageErrorOf);
+}
 
 /** Makes the trace of a plan. */
 export const runTrace = ({ plan, ...options }: TraceTask): Promise<Trace | Refusal> =>

@@ -2,6 +2,7 @@
  * The scope of simulated servers: runs, explains and shrinks their plans.
  */
 
+import { masked } from "../../reports/secrets.ts";
 import { resultsOf } from "../../scenarios/drive/checks/conclusion.ts";
 import { leaks } from "../../scenarios/drive/checks/table.ts";
 import { focusedOn } from "../../scenarios/findings/causes.ts";
@@ -10,7 +11,6 @@ import { verdictOfRun } from "../../scenarios/findings/run-verdict.ts";
 import { sizeOf } from "../../scenarios/findings/shrink/shrink-plan.ts";
 import { shrinkFolderPlan, sizeOfFolderPlan } from "../../scenarios/folder/search/plans.ts";
 import type { Inquiry } from "../../scenarios/folder/search/points.ts";
-import { withMask } from "../../scenarios/folder/secrets.ts";
 import { possibilitiesOf } from "../../scenarios/generate/recipe.ts";
 import { beliefsText, roleText } from "../../scenarios/history/beliefs.ts";
 import type { TraceEvent } from "../../scenarios/history/trace.ts";
@@ -25,7 +25,6 @@ import { NativeGuest } from "./native/guest.ts";
 import { baselineBytesMax, keepComparisonRun } from "./servers/folder/comparison-runs.ts";
 import { recordOf, withControls } from "./servers/folder/controls.ts";
 import { effectOfFaults } from "./servers/folder/effect.ts";
-import { maskOfFolder } from "./servers/folder/masks.ts";
 import { keptFolder } from "./servers/folder/subject.ts";
 import { requireSoundInvariants } from "./servers/store/guarded-run.ts";
 import { keptScript } from "./servers/store/store-script.ts";
@@ -47,8 +46,8 @@ export const guestScope = {
     smallest.plan.commands
       ? shrinkFolderPlan(smallest)
       : shrinkOnGuests(smallest, failedRun, (store) => keptScript(store).stored.facts),
-  explain: async (plan: Plan, mode?: Observed<RunMode>) => masked(plan, await explain(plan, mode)),
-  trace: async (plan: Plan, options: Observed<TraceOptions>) => masked(plan, await traceOf(plan, options)),
+  explain: async (plan: Plan, mode?: Observed<RunMode>) => withoutSecrets(plan, await explain(plan, mode)),
+  trace: async (plan: Plan, options: Observed<TraceOptions>) => withoutSecrets(plan, await traceOf(plan, options)),
   focus: focusedOn,
 } satisfies PlanScope<Plan>;
 
@@ -77,17 +76,16 @@ export async function runOnGuests(
     },
   );
   const reached = { ...seen, survey: seen.survey && { ...seen.survey, work: seen.survey.work * (1 + ownControls) } };
-  if (!verify) return { result: masked(plan, result), reached };
+  if (!verify) return { result: withoutSecrets(plan, result), reached };
   await checkedRunOf(plan, { untilMs, onEffect: repetition.addSecond }, () => undefined);
   const checks = [...result.checks, repetition.check()];
-  return { result: masked(plan, { ...result, ...verdictOfRun({ ...result, checks }) }), reached };
+  return { result: withoutSecrets(plan, { ...result, ...verdictOfRun({ ...result, checks }) }), reached };
 }
 
-/** Each result and trace leaves this file through here, so no terminal, page or file gets the secrets of a folder. */
-function masked<Value>(plan: Plan, value: Value): Value {
-  if (plan.folder === undefined) return value;
-  const folder = keptFolder(plan.folder);
-  return withMask(value, maskOfFolder(folder), [...namesOf(plan), ...folder.commands]);
+/** Each result and trace leaves this file through here, so no terminal, page or file gets a secret. */
+function withoutSecrets<Value>(plan: Plan, value: Value): Value {
+  const ofFolder = plan.folder === undefined ? [] : [plan.folder.target, ...keptFolder(plan.folder).commands];
+  return masked(value, [...namesOf(plan), ...ofFolder]);
 }
 
 const surveyOf = ({ server: { survey, nodes } }: GuestWorld) =>

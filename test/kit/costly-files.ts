@@ -28,6 +28,7 @@ export const costlyFiles: readonly string[] = [
   "test/harness/checks/simulated.real.test.ts",
   "test/harness/flags/simulated.real.test.ts",
   "test/harness/languages/matrix.real.test.ts",
+  "test/harness/secrets.real.test.ts",
   "test/harness/process-ends.real.test.ts",
   "test/harness/stores.test.ts",
   "test/manual/first-examples.real.test.ts",

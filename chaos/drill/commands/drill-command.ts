@@ -23,6 +23,7 @@ import {
 } from "../../../reports/cli/flags.ts";
 import { seedsOf } from "../../../reports/cli/seeds.ts";
 import { exitCodes, UsageError } from "../../../reports/exit-code.ts";
+import { maskLogs } from "../../../reports/files/mask-logs.ts";
 import { replaceTextFile, requireWritableDirectory } from "../../../reports/files/output.ts";
 import { readPlanFile } from "../../../reports/files/plan-file.ts";
 import { compileNode } from "../../../reports/files/scenario-file/compile-node.ts";
@@ -312,7 +313,9 @@ async function runDrills(
       target = given,
       api,
       lines = [],
-    } = (await unlessCutOff(signal, () => given.examine?.({ signal, logFileOf: () => logFile }))) ?? {};
+    } = (await unlessCutOff(signal, () =>
+      given.examine?.({ signal, logFileOf: () => logFile }).finally(() => maskLogs(logFile)),
+    )) ?? {};
     // A probe leaves running members alone.
     const trial = flags.probe === true && !target.startsMembers ? undefined : target.trial;
     const trying = { target, network, out: flags.out, signal };

@@ -11,6 +11,7 @@ import { exitCodes } from "../../../reports/exit-code.ts";
 import type { ExplainedSummary } from "../../../reports/explain/explanation.ts";
 import { fileNameOf, RunDirectory, summaryOf } from "../../../reports/files/run-directory.ts";
 import { pathBesideFailures } from "../../../reports/files/run-path.ts";
+import { masked } from "../../../reports/secrets.ts";
 import { timeLimitOf } from "../../../reports/time-limit.ts";
 import { scenarioNamed } from "../../../scenarios/catalog/index.ts";
 import { combined } from "../../../scenarios/catalog/search/combined.ts";
@@ -41,6 +42,7 @@ import { StartCrash } from "../members/start-crash.ts";
 import { callWithHistory } from "../observe/history-thread.ts";
 import type { Target } from "../targets/target.ts";
 import { runDrill } from "../world/world.ts";
+import { maskedFor, maskedRun } from "./masked-run.ts";
 import type { Explain } from "./page-worker.ts";
 
 /** A drill that has ended. Its directory has the plan, the history and the logs so far. */
@@ -105,9 +107,11 @@ function asOutputError(out: string, error: unknown): unknown {
  */
 export async function drillOne(plan: Plan, options: DrillOptions, onFinalReads?: () => void): Promise<DrilledRun> {
   const { target, machine, out, signal } = options;
-  const name = fileNameOf(`${plan.scenario}-${plan.seed}-${target.shortName ?? target.name}${networkSuffix(machine)}`);
+  const name = fileNameOf(
+    `${plan.scenario}-${plan.seed}-${masked(target.shortName ?? target.name)}${networkSuffix(machine)}`,
+  );
   const { directory, history } = writing(out, () => {
-    const made = RunDirectory.create(pathBesideFailures(join(out, name), target.name), plan);
+    const made = RunDirectory.create(pathBesideFailures(join(out, name), masked(target.name)), plan);
     return { directory: made, history: made.openHistory() };
   });
   const failing = new AbortController();
@@ -129,7 +133,7 @@ export async function drillOne(plan: Plan, options: DrillOptions, onFinalReads?:
       ...machine,
       random: seededRandom(`${plan.seed}/world`),
       sink: (event) => {
-        record(() => history.append(event));
+        record(() => history.append(maskedFor(plan, event)));
         if (event.type === "phase" && event.phase === "final") onFinalReads?.();
       },
       logFileOf: (member) => directory.memberLog(member),
@@ -150,7 +154,7 @@ export async function drillOne(plan: Plan, options: DrillOptions, onFinalReads?:
     const abilities = new Set([...profile.abilities, ...((target.searchScenario && target.possibleAbilities) ?? [])]);
     const possible = possibilitiesOf(target.searchScenario ?? combined, { ...profile, abilities });
     return {
-      run: withPossibilities(checked, possible),
+      run: maskedRun(withPossibilities(checked, possible)),
       directory: path,
       failure: isHalted
         ? new ClusterError("the drill has stopped to protect the cluster; see its problem above")
@@ -172,6 +176,7 @@ export async function drillOne(plan: Plan, options: DrillOptions, onFinalReads?:
     };
   } finally {
     clearInterval(flush);
+    record(() => directory.maskLogs());
     record(() => history.close());
   }
 }

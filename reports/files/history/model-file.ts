@@ -13,6 +13,7 @@ import { readStoreName } from "../../../scenarios/store/store-name.ts";
 import { type HistoryModel, historyModelShape } from "../../../scenarios/workload/model/recorded.ts";
 import { callUsersCode } from "../../cpu-limit/users-code.ts";
 import { UsageError } from "../../exit-code.ts";
+import { withSecretValues } from "../../secrets.ts";
 import { compileUsersFile, placeOf, scriptName } from "../scenario-file/compile.ts";
 import { entryName } from "../scenario-file/module-places.ts";
 
@@ -27,7 +28,7 @@ export async function loadModel(text: string): Promise<HistoryModel> {
     { format: "cjs", packages: "external" },
     "in the file of a model",
   );
-  const settings = new Settings(named.settings);
+  const settings = new Settings(withSecretValues(named.settings));
   const module: { exports: { default?: unknown } } = { exports: {} };
   const require = (name: string): unknown =>
     name === "faultline" ? { store, setting: settings.setting } : createRequire(path)(name);

@@ -3,7 +3,7 @@
  * changes no digest.
  */
 
-import type { Mask } from "../secrets.ts";
+import type { Mask } from "../../secrets/mask.ts";
 import { type Answer, labelOf, type Protocol, plain, protocolOf, type Received } from "./protocols.ts";
 
 /** A request whose outcome is known. */

@@ -7,9 +7,9 @@ import { UsageError } from "../../../reports/exit-code.ts";
 import { readEnvFile } from "../../../reports/files/env-file.ts";
 import { readTextFile } from "../../../reports/files/text-file.ts";
 import { isReadable } from "../../../reports/paths.ts";
-import { isSecretName } from "../../../scenarios/folder/secrets.ts";
 import { isVariableName, settingNames } from "../../../scenarios/folder/settings.ts";
 import type { Variables } from "../../../scenarios/history/tested.ts";
+import { isSecretName } from "../../../scenarios/secrets/secrets.ts";
 import { similarNames } from "../../../scenarios/similar-names.ts";
 import { type ComposeTarget, interpolated, type Resolution } from "./resolution.ts";
 

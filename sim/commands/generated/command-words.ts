@@ -7,6 +7,7 @@ import { basename, delimiter, join, resolve } from "node:path";
 import { shellWord } from "../../../core/text.ts";
 import { UsageError } from "../../../reports/exit-code.ts";
 import { isExecutable } from "../../../reports/paths.ts";
+import { hideSecretsAmong, shellWordWithoutSecrets } from "../../../reports/secrets.ts";
 
 const assignment = /^[A-Za-z_]\w*=/;
 
@@ -17,7 +18,9 @@ export const checkCommand = { file: "eventually_check", title: "the check" } as 
 export function commandOfWords(words: readonly string[], example: string) {
   const program = words.find((word) => !assignment.test(word));
   if (!program) throw new UsageError(`give a command after --, as in: ${example}`);
-  const line = [...(program === words[0] ? [] : ["env"]), ...words].map(shellWord).join(" ");
+  const assigned = words.slice(0, words.indexOf(program));
+  hideSecretsAmong(assigned.map((word) => [word.replace(/=.*/s, ""), word.replace(assignment, "")]));
+  const line = [...(program === words[0] ? [] : ["env"]), ...words].map(shellWordWithoutSecrets).join(" ");
   const tool = words.find((word) => !/^(?:$|-|(?:env|npx)$)/.test(word) && !assignment.test(word)) ?? program;
   return { program, title: basename(tool), script: `#!/bin/sh\nexec ${line}\n` };
 }
@@ -25,7 +28,9 @@ export function commandOfWords(words: readonly string[], example: string) {
 /** The script of `--check`, by its name. @throws UsageError */
 export function filesOfCheck(check: string | undefined): { readonly [name: string]: string } {
   if (check?.trim() === "") throw new UsageError("--check is empty: give a command that fails if data is damaged");
-  return check === undefined ? {} : { [checkCommand.file]: `#!/bin/sh\nexec /bin/sh -c ${shellWord(check)}\n` };
+  return check === undefined
+    ? {}
+    : { [checkCommand.file]: `#!/bin/sh\nexec /bin/sh -c ${shellWordWithoutSecrets(check)}\n` };
 }
 
 /** Looks it up on this computer. @throws UsageError */

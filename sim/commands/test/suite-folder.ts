@@ -12,6 +12,7 @@ import {
   noteOnManifests,
 } from "../../../reports/files/folder-target.ts";
 import { isReadable } from "../../../reports/paths.ts";
+import { settingWithoutSecrets } from "../../../reports/secrets.ts";
 import { type ProjectSettings, projectFileName } from "../../../scenarios/folder/project.ts";
 import { problemOfErrorPattern } from "../../../scenarios/folder/settings.ts";
 import { checkCommand, commandOfWords, filesOfCheck, pathOfProgram } from "../generated/command-words.ts";
@@ -67,7 +68,7 @@ export function generateSuiteFolder(words: readonly string[], flags: SuiteFlags)
   const value: Omit<ProjectSettings, "from"> = {
     format: 1,
     files,
-    settings: Object.entries(settings).map((pair) => pair.join("=")),
+    settings: Object.entries(settings).map((pair) => settingWithoutSecrets(...pair)),
     titles: [{ file: driverName, title }, checkCommand],
     ...(container !== undefined && { container, replacesCommand: flags.as !== undefined }),
   };

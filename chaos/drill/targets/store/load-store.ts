@@ -1,7 +1,9 @@
 /*
  * Turns the text that names a store, such as `zookeeper:forceSync=no` or `./my-store.ts`, into a validated file.
  */
+
 import { dirname, isAbsolute, join } from "node:path";
+import { withSecretValues } from "../../../../reports/secrets.ts";
 import { readStoreName, type StoreName } from "../../../../scenarios/store/store-name.ts";
 import { OptionError, RecurringError } from "../../../cluster/cluster-error.ts";
 import type { LoadedStore } from "./store-cluster.ts";
@@ -20,7 +22,7 @@ export function storeBeside(path: string, text: string): string {
 export async function loadStore(text: string, compile: CompileStore): Promise<LoadedStore> {
   const named = readStoreName(text);
   if ("problem" in named) throw new OptionError(named.problem);
-  const file = { name: named.name, settings: named.settings, ...(await compile(named)) };
+  const file = { name: named.name, settings: withSecretValues(named.settings), ...(await compile(named)) };
   const host = new StoreProcess(file, undefined);
   try {
     return { ...(await host.load()), file };

@@ -5,6 +5,7 @@
 import { dirname, join } from "node:path";
 import { assert } from "../../../../core/index.ts";
 import { isBelow, isExecutable } from "../../../../reports/paths.ts";
+import { presentMask } from "../../../../reports/secrets.ts";
 import { type BudgetTerms, termsOfFolder } from "../../../../scenarios/budget/limits.ts";
 import { crashStatesOf } from "../../../../scenarios/disk/crash-states.ts";
 import { wholeFile } from "../../../../scenarios/disk/extents.ts";
@@ -49,7 +50,6 @@ import { SharedMounts } from "./container/shared-mounts.ts";
 import { type CopyParts, GuestCopy } from "./copy/guest-copy.ts";
 import { commandsPath } from "./copy/shell.ts";
 import type { Initializations } from "./initialization.ts";
-import { maskOfFolder } from "./masks.ts";
 import { messageDecoderOf } from "./messages.ts";
 import { FolderNode, stepOf } from "./node.ts";
 import { Notes } from "./notes.ts";
@@ -126,7 +126,8 @@ export class GuestFolder implements GuestServer {
       (ip) => this.#nodeAt(ip).guest.runningCommand !== undefined,
     );
     stage.network.halfOpen = halfOpen;
-    const [ofSecrets, quoted] = [maskOfFolder(folder), parts.copy?.source.quoted];
+    // The mask applies to each line before a signature is made from it.
+    const [ofSecrets, quoted] = [presentMask(), parts.copy?.source.quoted];
     const mask = quoted ? (text: string) => ofSecrets(quoted.mask(text)) : ofSecrets;
     this.allowedErrors = allowedErrorsOf(folder);
     this.ownLoad = new FolderRun(folder, stage.plan, {
@@ -258,7 +259,7 @@ export class GuestFolder implements GuestServer {
   clientsOf = () => [];
   allServe = () => ready(true);
   dialerAt = (ip: number) => (this.#nodeAt(ip).isStepOfSuite ? testMachine : undefined);
-  decoderOf = () => messageDecoderOf(maskOfFolder(this.#parts.folder));
+  decoderOf = () => messageDecoderOf(presentMask());
 
   /** The history begins at once, because a service may end while it waits for another. */
   start(): Work<undefined> {

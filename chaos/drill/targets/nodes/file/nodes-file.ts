@@ -6,8 +6,11 @@ import { createRequire } from "node:module";
 import { dirname, resolve } from "node:path";
 import type * as Yaml from "yaml";
 import { messageOf } from "../../../../../core/text.ts";
+import { hideSecretsAmong } from "../../../../../reports/secrets.ts";
 import { faultNameShape, kindsNamed, nodesMenu } from "../../../../../scenarios/plan/fault-names.ts";
 import type { CountedKind } from "../../../../../scenarios/plan/fault-traits.ts";
+import { valuesInWords } from "../../../../../scenarios/secrets/command-values.ts";
+import type { NamedValue } from "../../../../../scenarios/secrets/secrets.ts";
 import {
   isRecord,
   listOf,
@@ -162,6 +165,7 @@ export function readNodesFile(path: string): NodesFile {
     },
   });
   const written: Written = valuesOf(document, errorAt);
+  hideSecretsAmong(valuesIn(written));
   refuse(file(written, ""));
   const nodes = nodesOf(written);
   if (nodes.length === 0) refuse({ place: ".nodes", problem: "is empty", remedy: "list each voter of the cluster" });
@@ -206,6 +210,13 @@ export function readNodesFile(path: string): NodesFile {
     failoverLimitMs: written["failover-limit"],
     steady: written.steady,
   };
+}
+
+/** The password, and what the commands and the settings of the store can have. */
+function valuesIn(part: unknown, key = ""): NamedValue[] {
+  if (typeof part === "string") return key === "password" ? [[key, part]] : valuesInWords([part]);
+  if (Array.isArray(part) && part.every((word) => typeof word === "string")) return valuesInWords(part);
+  return Object.entries(Object(part)).flatMap(([name, inner]) => valuesIn(inner, name));
 }
 
 /** The parser refuses aliases that multiply a value without bound, and a merge of something that is no map. */

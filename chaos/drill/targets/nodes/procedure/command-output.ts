@@ -63,10 +63,14 @@ function openPipe(): { readonly reader: number; readonly writer: number } {
 function copierOf(log: number): () => void {
   let position = 0;
   return () => {
-    for (let length = copyBytes; length === copyBytes; position += length) {
+    for (let hasMore = true; hasMore;) {
       const bytes = Buffer.allocUnsafe(copyBytes);
-      length = readSync(log, bytes, 0, copyBytes, position);
+      const read = readSync(log, bytes, 0, copyBytes, position);
+      hasMore = read === copyBytes;
+      // The mask of the terminal would miss a secret that is cut in two.
+      const length = (hasMore && bytes.lastIndexOf("\n") + 1) || read;
       if (length > 0) process.stderr.write(bytes.subarray(0, length));
+      position += length;
     }
   };
 }
