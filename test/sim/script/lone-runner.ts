@@ -3,12 +3,13 @@
  * because the sandbox needs a whole thread, and so that each release of Node can run it.
  */
 
+import { startWatchdog } from "../../../reports/cpu-limit/cpu-limit.ts";
 import { newestMachine } from "../../../scenarios/plan/machine-version.ts";
 import { nodeScriptOf } from "../../../sim/campaign/node-modules.ts";
 import type { GuestProcess } from "../../../sim/guest/machine/process.ts";
 import { machineWithData } from "../../../sim/guest/native/alone.ts";
 import { ClientSandbox } from "../../../sim/guest/servers/store/client-sandbox.ts";
-import { advance, startWatchdog } from "../../../sim/guest/world/watchdog.ts";
+import { advance } from "../../../sim/guest/world/watchdog.ts";
 import { SimRandom } from "../../../sim/random.ts";
 
 /** One script, whose incarnations follow each other on one machine. Each gets its number as its argument. */
