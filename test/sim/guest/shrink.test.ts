@@ -124,7 +124,7 @@ const store = { target: "kv.ts", hash: "0123456789abcdef" };
 beforeAll(() => {
   const facts = { nodes: 3, ports: ["client"], promises: ["durable"], has: [] } as const;
   const code = { name: store.target, path: store.target, settings: [], code: "", sourceMap: "" };
-  keepScript(store, { ...code, target: store.target, facts, untested: [], inputs: "", sources: [] });
+  keepScript(store, { ...code, target: store.target, facts, untested: [], sources: [] });
 });
 
 function planOfRounds(): Plan {

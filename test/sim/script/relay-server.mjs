@@ -32,6 +32,10 @@ fs.writeFileSync(`${directory}/started`, "", { flush: true });
 const folder = fs.openSync(directory, "r");
 let [reads, writes] = [0, 0];
 function answer([key, value]) {
+  for (let count = key === "open" ? 20 : 0; count > 0; count--) {
+    const opened = fs.openSync(`${directory}/started`, "r");
+    if (mode === "opens-and-closes") fs.closeSync(opened);
+  }
   const path = `${directory}/key-${encodeURIComponent(key)}`;
   if (value === undefined && fs.existsSync(path) && (mode === "numbers" || (mode === "late-number" && hasRestarted && ++reads === 1))) return 7;
   if (value === undefined && fs.existsSync(path) && mode === "torn" && hasRestarted && ++reads === 1) return "torn";

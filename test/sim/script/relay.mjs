@@ -14,6 +14,7 @@ export default store({
   promises: ["linearizable-writes", "linearizable-reads", "durable"],
   except: { failover: "only n1 has data", failingDisk: "it handles no error" },
   allowErrors: [setting("allows", "no error has these words")],
+  ...(mode.startsWith("opens") && { operations: { open: (node) => call(node, "open") } }),
   limits: { events: 20_000 },
   start: (node, [first]) => ["node", server, mode, node.directory, node.host, node.ports.tcp, first.host],
   connect: (node) => node,

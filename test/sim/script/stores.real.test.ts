@@ -12,6 +12,7 @@ import { expect, onTestFinished, test, vi } from "vitest";
 import { WebSocket } from "ws";
 import { at } from "../../../index.ts";
 import { commandFile } from "../../../reports/cli/bundles.ts";
+import type { ProgramFault } from "../../../scenarios/program/faults.ts";
 import { markGenerated } from "../../../sim/program/properties/generated.ts";
 import { runScenario } from "../../../sim.ts";
 import { temporaryFolder } from "../../kit/temporary-folder.ts";
@@ -168,4 +169,13 @@ test("a write that is lost without any fault is a violation with a shrunk plan",
   const run = await runOf("drops", []);
   expect(run).toMatchObject({ scenario: "store-trial", verdict: "violated" });
   expect(run?.failure).toMatch(/No fault is needed.*shrunk +from \d+ to \d\d? parts/s);
+});
+
+test("an operation that leaks descriptors is a violation", async () => {
+  const faults: ProgramFault[] = [{ atMs: 500, fault: { fault: "operation", name: "open", target: "n1" } }];
+  const leaksOf = async (mode: string) => (await runOf(mode, faults))?.checks.find(({ name }) => name === "leaks");
+  expect([await leaksOf("opens"), await leaksOf("opens-and-closes")]).toMatchObject([
+    { verdict: "violated" },
+    { verdict: "holds" },
+  ]);
 });
