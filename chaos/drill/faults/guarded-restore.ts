@@ -78,7 +78,7 @@ export class GuardedRestore {
       leader === undefined ? "the leadership could not be moved" : `the drill moved the leadership to ${leader}`;
     const text = `${name} crashed on its old data, ${help}, and it was started again`;
     const reason = `${text}; that crash is ${stalePanicText}`;
-    this.untested.push({ kind: "setting", name: "stale snapshot", reason, isLasting: true, isWarning: true });
+    this.untested.push({ kind: "fault", name: "restoreDisk", reason, isLasting: true, isWarning: true });
     await processes.startMember(name);
     await this.#serves(name);
     return [text];
