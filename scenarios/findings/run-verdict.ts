@@ -115,14 +115,10 @@ function gapsOf({ checks, history, plan, untested = [] }: CheckedRun): CheckResu
 
 function lackOfFaults({ history, plan, untested = [] }: CheckedRun): string | undefined {
   const faults = plan?.faults.map(({ fault }) => fault) ?? [];
+  // A plan without faults may still end with the healing.
+  if (faults.every(({ fault }) => fault === "healAll" || fault === "healCore")) return undefined;
+  if (faults.every(isRepair)) return "the plan has only repairs; add the faults that they repair";
   const skipped = untested.find(({ kind }) => kind === "fault");
-  if (faults.every(isRepair)) {
-    const lost = plan?.leftOut?.find(({ kind }) => kind === "fault");
-    if (lost !== undefined) return `the target can have no fault of the plan, such as ${lost.name}: ${lost.reason}`;
-    // A plan without faults may still end with the healing.
-    const isCalm = faults.every(({ fault }) => fault === "healAll" || fault === "healCore");
-    return isCalm ? undefined : "the plan has only repairs; add the faults that they repair";
-  }
   if (skipped === undefined) return undefined;
   const tally = faultTallyOf(history);
   if (tally.made === 0 && tally.skipped > 0) return allSkippedText(tally.skipped, skipped.reason);

@@ -94,3 +94,8 @@ test("the faults and checks that a target drops from a plan are listed, and a re
   expect(verdictOf([])).toMatchObject({ verdict: "holds", untested: [{ name: "isolate" }, { name: "watch" }] });
   expect(verdictOf(["watch"]).verdict).toBe("unknown");
 });
+
+test("a plan whose only fault is at a point holds, although it leaves the other points out", () => {
+  const leftOut = [{ kind: "fault", name: "at other points", reason: "a run has only one" }] as const;
+  expect(verdictOfRun({ checks: [judged], history: [], plan: { faults: [], leftOut } }).verdict).toBe("holds");
+});

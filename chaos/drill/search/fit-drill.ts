@@ -3,7 +3,7 @@
  */
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 import { fitPlan, type NamedFaults, type Problem } from "../../../scenarios/server/fit-plan.ts";
-import { whyNot, whyNotPossible } from "../machine/abilities.ts";
+import { whyNotPossible } from "../machine/abilities.ts";
 import type { DrillOptions } from "../record/drill-plans.ts";
 
 export function fitDrill(
@@ -11,9 +11,5 @@ export function fitDrill(
   { target, machine: { capabilities } }: Pick<DrillOptions, "target" | "machine">,
   named: NamedFaults,
 ): Plan | Problem {
-  // The points of a folder are calls to the drill's file system.
-  const [atPoint] = plan.commands?.pointFaults ?? [];
-  const lack = atPoint && whyNot(capabilities.fileCalls);
-  if (atPoint && lack) return { problem: `the plan cannot have its fault ${atPoint.by}: ${lack}` };
   return fitPlan(plan, { whyNot: (fault) => whyNotPossible(fault, capabilities), ...target }, named);
 }

@@ -53,6 +53,8 @@ export function folderTarget(folder: TestFolder, fileSystem: Plan["fileSystem"])
   };
   /** Only the first run tells of ends, because faults cause those of later runs. */
   let runs = 0;
+  /** The points are calls to the drill's file system. */
+  let whyNoPoints: string | undefined;
   const onFirstEnd = (text: string): void => {
     if (runs === 1) process.stderr.write(`${text}\n`);
   };
@@ -66,8 +68,12 @@ export function folderTarget(folder: TestFolder, fileSystem: Plan["fileSystem"])
     lacksSteadyLoad: true,
     searchScenario: roundsScenarioOf(folder),
     possibleAbilities: possibleAbilitiesOf(folder),
-    abilities: (network) => abilitiesOf(folder, network),
-    fit: (plan) => adopt({ ...plan, ...(fileSystem && { fileSystem }) }, folder),
+    async abilities(network) {
+      const capabilities = await abilitiesOf(folder, network);
+      whyNoPoints = whyNot(capabilities.fileCalls);
+      return capabilities;
+    },
+    fit: (plan) => adopt({ ...plan, ...(fileSystem && { fileSystem }) }, folder, whyNoPoints),
     tested: async () => ({ program: name, commands: hash, flags: [] }),
     survey: (drill, world) =>
       surveyFolder(folder, async (plan) => ({ result: await drill(plan), points, reportsSetup }), world),
@@ -106,12 +112,14 @@ async function abilitiesOf(folder: TestFolder, network: NetworkKind): Promise<Ca
   });
 }
 
-function adopt(plan: Plan, folder: TestFolder): Plan | Problem {
+function adopt(plan: Plan, folder: TestFolder, whyNoPoints: string | undefined): Plan | Problem {
   const { target, hash, services } = folder;
   const misfit = misfitOf(plan, folder);
   if (misfit !== undefined) return { problem: `${target} does not fit: ${misfit}; give the target on which it ran` };
   if (commandsIn(plan).pointFaults.length > 0 && (plan.folder?.native !== undefined || services.length > 0))
     return { problem: "the plan names a point of the simulator, which a drill cannot find; use faultline replay" };
+  const [first] = commandsIn(plan).pointFaults;
+  if (first && whyNoPoints) return { problem: `the plan cannot have its fault ${first.by}: ${whyNoPoints}` };
   return { ...plan, folder: { target, hash } };
 }
 

@@ -4,7 +4,6 @@
  */
 import type { MemberId, MemberRecord } from "../../../../../core/index.ts";
 import type { NodesFile } from "../file/nodes-file.ts";
-import type { Place, Serving } from "./survey.ts";
 
 /** A client URL that a member advertised when it answered at a node. */
 export interface Address {
@@ -13,7 +12,13 @@ export interface Address {
   readonly url: string;
 }
 
-export function addressesOf({ name: node, endpoint, answer }: Place<Pick<Serving, "memberId" | "members">>): Address[] {
+export interface AnsweringNode {
+  readonly name: string;
+  readonly endpoint: string;
+  readonly answer: { readonly memberId: MemberId; readonly members: readonly MemberRecord[] };
+}
+
+export function addressesOf({ name: node, endpoint, answer }: AnsweringNode): Address[] {
   const { memberId, members } = answer;
   const advertised = members.find((it) => it.memberId === memberId)?.clientUrls ?? [];
   return [...new Set([endpoint, ...advertised])].map((url) => ({ node, memberId, url }));

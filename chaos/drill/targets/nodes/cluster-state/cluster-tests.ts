@@ -10,7 +10,7 @@ import { type AdminClient, CallError, needsToken, type Retrying, within } from "
 import { ClusterError, OptionError } from "../../../../cluster/cluster-error.ts";
 import { emptyRead } from "../../../members/cluster.ts";
 import type { NodesFile } from "../file/nodes-file.ts";
-import { type Address, addressesOf, callableUrlsOf, nodeOf } from "./addresses.ts";
+import { type Address, type AnsweringNode, addressesOf, callableUrlsOf, nodeOf } from "./addresses.ts";
 import { awaitedIn } from "./comparison.ts";
 import { workingAmong } from "./peer-evidence.ts";
 import {
@@ -187,7 +187,7 @@ export class ClusterTests {
     return { addresses, nodes, others, working, members: this.#members };
   }
 
-  #noteAnswer(node: Parameters<typeof addressesOf>[0]): Address[] {
+  #noteAnswer(node: AnsweringNode): Address[] {
     const addresses = addressesOf(node);
     this.#answers.set(node.name, addresses);
     return addresses;
