@@ -10,7 +10,7 @@ export { describeMessage } from "./peer/describe.ts";
 export type { BackendInstall, BackendView, Random } from "./ports.ts";
 export { describeConfiguration } from "./raft/describe.ts";
 export { blankHardState } from "./raft/hard-state.ts";
-export { lastSharedIndex, lineageEndingIn, withTerm } from "./raft/lineage.ts";
+export { lineageEndingIn, withTerm } from "./raft/lineage.ts";
 export type * from "./raft/message.ts";
 export { Raft } from "./raft/raft.ts";
 export type { Ready } from "./raft/ready.ts";

@@ -64,7 +64,7 @@ export interface LogDiskOptions {
   /** Absent: all syncs run on a thread. */
   readonly policy?: Pick<SyncPolicy, "choose" | "noteSync">;
   /** Records after each sync how far the log is durable, before `onDone` is called. */
-  readonly durable?: Pick<DurableRecord, "note">;
+  readonly durable?: Pick<DurableRecord, "note"> | undefined;
   /** Reports each synced batch: durations and size. */
   readonly onBatch?: (batch: { readonly writeMs: number; readonly syncMs: number; readonly bytes: number }) => void;
 }
@@ -238,12 +238,13 @@ export class LogDisk {
       }
       case "truncate": {
         const segment = await this.#segment(operation.segment);
+        // A record that is ahead of the log would show a rollback.
+        this.#options.durable?.note({ segment: operation.segment, offset: operation.sizeBytes });
         await ftruncateAsync(segment.handle, operation.sizeBytes);
         segment.allocatedBytes = operation.sizeBytes;
         segment.writtenBytes = operation.sizeBytes;
         // Later records must not become durable before the truncation.
         if (this.#options.fsync) await fdatasyncAsync(segment.handle);
-        this.#options.durable?.note({ segment: operation.segment, offset: operation.sizeBytes });
         return;
       }
       case "remove": {

@@ -272,7 +272,7 @@ export class MemberProcess {
     });
   }
 
-  #createDisk(durable: DurableRecord): LogDisk {
+  #createDisk(durable: DurableRecord | undefined): LogDisk {
     const { flags, directory } = this.#start;
     return new LogDisk({
       directory: directory.walDirectory,

@@ -15,7 +15,7 @@ import { messageOf } from "../../../core/text.ts";
 import type { LmdbBackend } from "../backend.ts";
 import { UnsentAnswers } from "../calls/unsent-answers.ts";
 import { MemberClock } from "../clock.ts";
-import { DurableRecord, endOfLog } from "../disk/durable-record.ts";
+import { type DurableRecord, endOfLog } from "../disk/durable-record.ts";
 import { rewriteDoubtful } from "../disk.ts";
 import type { MemberFlags } from "../flags/flags.ts";
 import type { Log } from "../log/log.ts";
@@ -30,7 +30,7 @@ export interface StartedCore {
   readonly member: Member;
   readonly clock: MemberClock;
   readonly checksum: Checksum;
-  readonly durable: DurableRecord;
+  readonly durable: DurableRecord | undefined;
   readonly unsentAnswers: UnsentAnswers;
   /** Outputs of the start. The loop must carry them out before the first step. */
   readonly outputs: readonly Output[];
@@ -83,11 +83,8 @@ export function startCore(start: {
     throw new StartError("cannot start", `${started.reason}${hint}`);
   }
   warnAboutPeerUrlMismatch(started.member.members, { memberId, flags, log });
-  const durable = new DurableRecord(directory.points.durableRecordPath);
-  if (flags.fsync) {
-    rewriteDoubtful(directory.walDirectory, started.doubtful);
-    durable.note(endOfLog(directory.segments));
-  }
+  if (flags.fsync) rewriteDoubtful(directory.walDirectory, started.doubtful);
+  const durable = flags.fsync ? directory.witness.begin(directory.identity, endOfLog(directory.segments)) : undefined;
   directory.backend.removeStale();
   // Frees the bytes of the log as read from disk: they are large and no longer needed.
   directory.segments.splice(0);

@@ -30,6 +30,7 @@ import { messageOf } from "../../../core/text.ts";
 import { syncPathTo } from "../../../reports/paths.ts";
 import { type LmdbBackend, openBackend } from "../backend.ts";
 import { DiskReserve } from "../disk/disk-reserve.ts";
+import { endOfLog } from "../disk/durable-record.ts";
 import { FaultPoints, faultPointsVariable } from "../disk/fault-points.ts";
 import { readSegments, type SegmentFile } from "../disk.ts";
 import type { MemberFlags } from "../flags/flags.ts";
@@ -52,6 +53,7 @@ import { examineDirectory, markAsCopy } from "./original-mark.ts";
 import { resolvedBootstrapProblem } from "./resolved-urls.ts";
 import { conversionOffer, originalName } from "./stock-directory.ts";
 import { unfinishedProblem } from "./unfinished-directory.ts";
+import { Witness } from "./witness.ts";
 
 export interface OpenedDirectory {
   readonly identity: StoredIdentity;
@@ -63,6 +65,7 @@ export interface OpenedDirectory {
   readonly lock: DirectoryLock;
   readonly reserve: DiskReserve;
   readonly points: FaultPoints;
+  readonly witness: Witness;
 }
 
 /** Questions to other members during a first start. */
@@ -97,6 +100,7 @@ export async function openDataDirectory(
     const points = new FaultPoints(process.env[faultPointsVariable]);
     const onWait = (error: unknown): void => log.error("waiting for disk space", { error: messageOf(error) });
     const reserve = new DiskReserve({ directory: walHome ?? memberDirectory, beside: memberDirectory, points, onWait });
+    const witness = new Witness({ dataDirectory: flags.dataDirectory, path: points.durableRecordPath, log });
     const walDirectory = walDirectoryOf(memberDirectory, walHome);
     const backendDirectory = join(memberDirectory, "snap");
     const found = readIdentity(memberDirectory);
@@ -115,7 +119,7 @@ export async function openDataDirectory(
       syncPathTo(memberDirectory);
       if (walHome !== undefined) syncPathTo(walDirectory);
       writeIdentity(memberDirectory, identity);
-      return { identity, disk: "unknown", backend, segments, walDirectory, lock, reserve, points };
+      return { identity, disk: "unknown", backend, segments, walDirectory, lock, reserve, points, witness };
     }
     const divergence = refusalOfStart(found.history ?? {});
     if (divergence !== undefined) throw new DivergedError(divergence);
@@ -147,33 +151,35 @@ export async function openDataDirectory(
         `database file (${join(backendDirectory, "db-1", "data.mdb")}) of the backend is missing; ${replacementRemedy}`,
       );
     }
-    const paths = { walDirectory, identityPath: identityPathOf(memberDirectory) };
-    const disk = await reserve.withSpace(() => evidenceOf(paths, flags, log));
+    const rollback = witness.rollbackOf(found, endOfLog(segments));
+    const signs = { walDirectory, identityPath: identityPathOf(memberDirectory), rollback };
+    const disk = await reserve.withSpace(() => evidenceOf(signs, flags, log));
     const { backend } = openBackend(backendDirectory);
     const identity = { ...found, incarnation: beginIncarnation(found.incarnation) };
     await reserve.withSpace(() => writeIdentity(memberDirectory, identity));
-    return { identity, disk, backend, segments, walDirectory, lock, reserve, points };
+    return { identity, disk, backend, segments, walDirectory, lock, reserve, points, witness };
   } catch (error) {
     lock.release();
     throw error;
   }
 }
 
-/** Determines whether the directory is a copy, and records that before identity.json is rewritten. */
+/** Determines whether the directory is a copy or was rolled back, and records that before identity.json is rewritten. */
 async function evidenceOf(
-  paths: Parameters<typeof examineDirectory>[0],
+  found: Parameters<typeof examineDirectory>[0] & { readonly rollback: string | undefined },
   { trustsDataDirectory }: MemberFlags,
   log: Log,
 ): Promise<DiskEvidence> {
-  const evidence = examineDirectory(paths);
-  if (evidence.disk !== "copied") return evidence.disk;
-  const fields = { evidence: evidence.reason };
+  const evidence = examineDirectory(found);
+  const reason = evidence.disk === "copied" ? evidence.reason : found.rollback;
+  if (reason === undefined) return evidence.disk;
+  const what = `the data directory ${evidence.disk === "copied" ? "is a copy" : "was rolled back"}`;
   if (trustsDataDirectory) {
-    log.warn("the data directory is a copy; it is taken for up to date because --trust-data-dir is set", fields);
+    log.warn(`${what}; it is taken for up to date because --trust-data-dir is set`, { evidence: reason });
     return "unknown";
   }
-  log.warn("the data directory is a copy and may be out of date; other voters must confirm its state", fields);
-  await markAsCopy(paths.walDirectory);
+  log.warn(`${what} and may be out of date; other voters must confirm its state`, { evidence: reason });
+  await markAsCopy(found.walDirectory);
   return "copied";
 }
 

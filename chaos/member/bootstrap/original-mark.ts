@@ -3,8 +3,8 @@
  * itself and of the log's directory. A copy gets new ones, so its mark no longer describes it.
  *
  * A running member replaces the mark by a new file while its log grows. A backup that is written over the existing files
- * then brings back the description of an earlier file. A rollback below the file system keeps all identities and is not
- * detected. The mark also names the machine's boot, because most such rollbacks need a restart of the machine.
+ * then brings back the description of an earlier file. A rollback below the file system keeps all identities, and only
+ * witness.ts shows it. The mark also names the machine's boot, because a restart of the machine erases the witness.
  */
 import { type BigIntStats, readFileSync, statSync } from "node:fs";
 import { open, rename, stat } from "node:fs/promises";

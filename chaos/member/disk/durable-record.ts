@@ -1,7 +1,7 @@
 /*
- * Records how far a member's log is durable, so that a drill can simulate a power loss: after killing the process it
- * truncates everything that was not synced (power-loss.ts). Killing a process alone loses nothing, because the page
- * cache survives it.
+ * Records how far a member's log is durable, outside of its disk. The next start compares the disk with it
+ * (../bootstrap/witness.ts). A drill simulates a power loss with it: after killing the process, it truncates everything
+ * that was not synced (power-loss.ts).
  *
  * The log is durable up to one position: all earlier segments completely, the named segment up to an offset, later
  * segments not at all. The record is written after each sync, before the sync is reported. It may lag behind the disk,
@@ -18,20 +18,27 @@ export interface DurablePlace {
   readonly offset: number;
 }
 
+/** The incarnation that writes a record. */
+export interface Writer {
+  readonly member: string;
+  readonly incarnation: number;
+}
+
 export class DurableRecord {
-  readonly #path: string | undefined;
+  readonly #path: string;
+  readonly #writer: Writer;
   #handle: number | undefined;
 
-  /** @param path undefined: records nothing */
-  constructor(path: string | undefined) {
+  constructor(path: string, writer: Writer) {
     this.#path = path;
+    this.#writer = writer;
   }
 
-  note(place: DurablePlace): void {
-    if (this.#path === undefined) return;
+  note({ segment, offset }: DurablePlace): void {
+    const { member, incarnation } = this.#writer;
     // The record of the previous incarnation stays until this one writes its first.
     this.#handle ??= openSync(this.#path, constants.O_RDWR | constants.O_CREAT, 0o600);
-    writeSync(this.#handle, `${JSON.stringify(place)}\n`, 0);
+    writeSync(this.#handle, `${JSON.stringify({ segment, offset, member, incarnation })}\n`, 0);
   }
 
   close(): void {
@@ -48,7 +55,7 @@ export function endOfLog(segments: readonly { readonly name: string; readonly by
 }
 
 /** @returns undefined if no member has written a record */
-export function readDurableRecord(path: string): DurablePlace | undefined {
+export function readDurableRecord(path: string): (DurablePlace & Writer) | undefined {
   const line = unlessFailsWith(["ENOENT"], () => readFileSync(path, "utf8"))?.split("\n")[0] ?? "";
-  return line === "" ? undefined : (JSON.parse(line) as DurablePlace);
+  return line === "" ? undefined : (JSON.parse(line) as DurablePlace & Writer);
 }
