@@ -12,6 +12,7 @@ export {
   restoredLog,
   restoreState,
 } from "./apply/restore.ts";
+export { storedHistory } from "./apply/stored-lineage.ts";
 export { assert, InvariantViolation, unreachable } from "./assert.ts";
 export type { AuthChange } from "./auth/change.ts";
 export type { Credential } from "./auth/identity.ts";

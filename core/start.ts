@@ -52,7 +52,7 @@ export function startMember(start: MemberStart): MemberStarted {
   const refusal = refusalOfStart(start.history ?? {});
   if (refusal !== undefined) return { ok: false, reason: refusal };
   // The load reads all records of the other buckets. A lookup would take a record with a damaged key for an absent one.
-  for (const bucket of ["meta", "cluster", "auth"] as const)
+  for (const bucket of ["cluster", "auth"] as const)
     start.backend.scanLent(bucket, { from: emptyBytes, to: undefined }, () => true);
   const machine = new StateMachine({ backend: start.backend, config: start.config, bootstrapMembers: start.members });
   const own = releaseOf(versionOf(start.identity));

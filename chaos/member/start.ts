@@ -3,7 +3,6 @@
  * lifecycle.ts loads this file after it has bound the addresses for clients, because loading takes a large part of the start.
  */
 import { join } from "node:path";
-import type { MemberRecord } from "../../core/index.ts";
 import { defragment } from "./backend/defragment.ts";
 import { heapLimitWarning } from "./backend/heap-limit.ts";
 import { heapProblem } from "./backend/heap-need.ts";
@@ -11,7 +10,7 @@ import type { LmdbBackend } from "./backend.ts";
 import { openDataDirectory } from "./bootstrap/data-directory.ts";
 import { hasIdentity, memberIdFor } from "./bootstrap/identity.ts";
 import { askRunningCluster, joinRunningCluster } from "./bootstrap/join.ts";
-import { intactMembers, repairBackend } from "./bootstrap/repair.ts";
+import { type IntactParts, intactParts, repairBackend } from "./bootstrap/repair.ts";
 import { membersFromSrv } from "./bootstrap/srv-discovery.ts";
 import { openSignedTokens } from "./calls/signed-tokens.ts";
 import type { Environment } from "./flags/flag-sources.ts";
@@ -49,7 +48,7 @@ export async function startMemberProcess(
   const tokens = await openSignedTokens(flags.tokens);
   const serviceManager = await openServiceManager(environment, log);
   const asking = { timeoutMs: askTimeoutMs, dialler };
-  let members: readonly MemberRecord[] = [];
+  let intact: IntactParts = {};
   const start = async (): Promise<MemberProcess> => {
     const directory = await openDataDirectory(await withDiscovery(flags, log), log, {
       askPeers: (members, own) => askRunningCluster(members, own, asking),
@@ -70,7 +69,7 @@ export async function startMemberProcess(
         clientAddresses,
       });
     } catch (error) {
-      if (error instanceof DamagedBackend) members = intactMembers(directory.backend);
+      if (error instanceof DamagedBackend) intact = intactParts(directory.backend);
       directory.backend.close();
       directory.lock.release();
       throw error;
@@ -80,7 +79,7 @@ export async function startMemberProcess(
     return await start();
   } catch (damage) {
     if (!(damage instanceof DamagedBackend)) throw damage;
-    await repairBackend({ flags, log, dialler, tlsBySide, damage, members, signal });
+    await repairBackend({ flags, log, dialler, tlsBySide, damage, intact, signal });
     return start();
   }
 }

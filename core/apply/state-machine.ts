@@ -11,29 +11,18 @@ import { assert, unreachable } from "../assert.ts";
 import { refusalOfCall } from "../auth/access.ts";
 import { AuthStore } from "../auth/auth-store.ts";
 import { anonymous, type Identity } from "../auth/identity.ts";
-import { bytesOfCount, readCount } from "../bytes/byte-io.ts";
-import { utf8Encode } from "../bytes/bytes.ts";
+import { bytesOfCount } from "../bytes/byte-io.ts";
 import type { MemberConfig } from "../config.ts";
 import { type KeyCounts, newKeyCounts } from "../counts.ts";
 import { reached } from "../coverage/reached.ts";
 import type { RefusalName } from "../errors.ts";
-import {
-  indexOf,
-  type LogIndex,
-  type MemberId,
-  noIndex,
-  noTerm,
-  type Revision,
-  revisionOf,
-  type Term,
-  termOf,
-} from "../ids.ts";
+import { type LogIndex, type MemberId, noIndex, noTerm, type Revision, revisionOf, type Term } from "../ids.ts";
 import { Lessor } from "../lease/lessor.ts";
 import { type AnswerRoom, noCaller, unlimitedRoom } from "../mvcc/answer-memory.ts";
 import type { Change } from "../mvcc/change.ts";
 import { Store, type StoredHash } from "../mvcc/store.ts";
 import type { Backend } from "../ports.ts";
-import { lineageEndingIn, withTerm } from "../raft/lineage.ts";
+import { withTerm } from "../raft/lineage.ts";
 import type { Entry, Lineage } from "../raft/message.ts";
 import type {
   Answer,
@@ -60,11 +49,9 @@ import {
 import { beginRead, type LongRequest } from "./long-read.ts";
 import { Membership } from "./membership.ts";
 import { isReadOnly } from "./quota-cost.ts";
-import { storedLineage, storeLineage } from "./stored-lineage.ts";
+import { consistentIndexKey, storedHistory, storeLineage, termKey } from "./stored-lineage.ts";
 import { applyDeleteRange, applyPut, applyTxn, type KeySpace, type Outcome } from "./txn.ts";
 
-const consistentIndexKey = utf8Encode("consistent_index");
-const termKey = utf8Encode("term");
 const noChanges: readonly Change[] = [];
 
 /** An answer and the revision of the store after it. */
@@ -141,9 +128,10 @@ export class StateMachine {
    */
   *load(costPerPiece: number): Sliced<void> {
     this.#isApplying = true;
-    this.#index = indexOf(this.#readMeta(consistentIndexKey));
-    this.#term = termOf(this.#readMeta(termKey));
-    this.#lineage = lineageEndingIn(storedLineage(this.#backend), { index: this.#index, term: this.#term });
+    const { index, term, lineage } = storedHistory(this.#backend);
+    this.#index = index;
+    this.#term = term;
+    this.#lineage = lineage;
     this.membership.reload();
     this.alarms.reload();
     this.auth.reload();
@@ -381,11 +369,6 @@ export class StateMachine {
     }
     this.lessor.remove(leaseId);
     return { ok: true, answer: { type: "leaseRevoke" } };
-  }
-
-  #readMeta(key: Uint8Array): number {
-    const bytes = this.#backend.get("meta", key);
-    return bytes === undefined ? 0 : readCount(bytes, 0);
   }
 }
 

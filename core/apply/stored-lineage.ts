@@ -3,11 +3,12 @@
  * outlives the log. Snapshot files do not, because a restored cluster begins a new log.
  */
 import { assert } from "../assert.ts";
-import { ByteWriter } from "../bytes/byte-io.ts";
-import { utf8Encode } from "../bytes/bytes.ts";
+import { ByteWriter, readCount } from "../bytes/byte-io.ts";
+import { emptyBytes, utf8Encode } from "../bytes/bytes.ts";
 import { UntrustedReader } from "../bytes/untrusted-reader.ts";
+import { indexOf, type LogIndex, type Term, termOf } from "../ids.ts";
 import type { Backend } from "../ports.ts";
-import { readLineage, writeLineage } from "../raft/lineage.ts";
+import { lineageEndingIn, readLineage, writeLineage } from "../raft/lineage.ts";
 import type { Lineage } from "../raft/message.ts";
 
 /** Another encoding needs another name. */
@@ -20,8 +21,26 @@ export function storeLineage(backend: Backend, lineage: Lineage): void {
   backend.put("meta", lineageKey, writer.finish());
 }
 
+/** The last entry that a backend has applied, and the lineage up to it. */
+export interface AppliedHistory {
+  readonly index: LogIndex;
+  readonly term: Term;
+  readonly lineage: Lineage;
+}
+
+export const consistentIndexKey = utf8Encode("consistent_index");
+export const termKey = utf8Encode("term");
+
+export function storedHistory(backend: Backend): AppliedHistory {
+  // A lookup would take a record with a damaged key for an absent one. A scan checks each record.
+  backend.scanLent("meta", { from: emptyBytes, to: undefined }, () => true);
+  const numberAt = (key: Uint8Array): number => readCount(backend.get("meta", key) ?? new Uint8Array(8), 0);
+  const last = { index: indexOf(numberAt(consistentIndexKey)), term: termOf(numberAt(termKey)) };
+  return { ...last, lineage: lineageEndingIn(storedLineage(backend), last) };
+}
+
 /** Empty if the backend has none. */
-export function storedLineage(backend: Backend): Lineage {
+function storedLineage(backend: Backend): Lineage {
   const bytes = backend.get("meta", lineageKey);
   if (bytes === undefined) return [];
   const reader = new UntrustedReader(bytes);

@@ -12,7 +12,7 @@ import { reached } from "../coverage/reached.ts";
 import { indexOf, type LogIndex, type MemberId, noIndex, noTerm, type Term } from "../ids.ts";
 import type { PeerMessage } from "../peer/message.ts";
 import type { Backend, Checksum } from "../ports.ts";
-import { termWithTwoLeaders, withTerm } from "../raft/lineage.ts";
+import { differAt, termWithTwoLeaders, withTerm } from "../raft/lineage.ts";
 import type { AppendRejected, Lineage, SnapshotChunk } from "../raft/message.ts";
 import { type Damage, readLog } from "./log-reader.ts";
 import type { LogSegment } from "./log-store.ts";
@@ -26,6 +26,8 @@ export interface RepairOptions {
   readonly segments: readonly LogSegment[];
   /** The members as far as the disk names them. Others are added when they connect. */
   readonly members: readonly MemberId[];
+  /** The last entry that the damaged backend has applied, and its lineage; undefined if those records are damaged. */
+  readonly applied?: { readonly index: LogIndex; readonly lineage: Lineage } | undefined;
   readonly backend: Pick<Backend, "beginInstall">;
   readonly checksum?: Checksum;
   readonly send: (message: PeerMessage) => void;
@@ -51,8 +53,9 @@ export class BackendRepair {
   readonly #log: Damage["before"];
   /** The snapshot must end after this index. */
   readonly #after: LogIndex;
-  /** The terms that begin in the log. The marks of earlier ones are only in the damaged backend. */
-  readonly #lineage: Lineage = [];
+  /** Of the damaged backend, and of the log after it. */
+  readonly #lineage: Lineage;
+  readonly #commitIndex: number;
   readonly #peers: MemberId[] = [];
   #leaderTerm: Term = noTerm;
   #ticks = 0;
@@ -66,10 +69,12 @@ export class BackendRepair {
     const log = readLog(options.segments);
     this.#log = log.ok ? log : log.damage?.before;
     this.#after = indexOf(Math.max(1, (this.#log?.base.index ?? 0) - 1));
-    for (let position = 0; position < (this.#log?.entries.length ?? 0); position++) {
-      const entry = this.#log?.entries.at(position);
-      if (entry?.kind === "empty") this.#lineage = withTerm(this.#lineage, entry);
-    }
+    const { index = noIndex, lineage = [] } = options.applied ?? {};
+    this.#commitIndex = Math.max(index, this.#log?.hardState.commitIndex ?? noIndex);
+    this.#lineage = lineage;
+    for (const entry of this.#log?.entries ?? [])
+      if (entry.index > index && entry.term !== this.#lineage.at(-1)?.term)
+        this.#lineage = withTerm(this.#lineage, entry);
     for (const member of options.members) this.noteMember(member);
   }
 
@@ -121,6 +126,8 @@ export class BackendRepair {
   #accepts({ from, snapshotIndex, snapshotTerm, lineage = [] }: SnapshotChunk): boolean {
     if (from !== (this.source ?? from) || snapshotIndex <= this.#after) return false;
     if (termWithTwoLeaders(this.#lineage, lineage, noIndex) !== undefined) return false;
+    if (differAt(this.#lineage, lineage, Math.min(this.#commitIndex, snapshotIndex))) return false;
+    // A leader of release 0.6.0 sends no lineage.
     if (this.#log === undefined || snapshotIndex > this.#log.hardState.commitIndex) return true;
     const { base, entries } = this.#log;
     const term = snapshotIndex === base.index ? base.term : entries.at(snapshotIndex - base.index - 1)?.term;

@@ -10,6 +10,7 @@ import {
   encodePeerMessage,
   hexOf,
   type MemberRecord,
+  storedHistory,
   storedMembers,
 } from "../../../core/index.ts";
 import { beginReplacement } from "../backend/replace-damaged.ts";
@@ -31,8 +32,7 @@ export interface RepairStart {
   readonly dialler: PeerDialler;
   readonly tlsBySide: TlsBySide;
   readonly damage: DamagedBackend;
-  /** The member list of the damaged backend; empty if that cannot be read. */
-  readonly members: readonly MemberRecord[];
+  readonly intact: IntactParts;
   readonly signal: AbortSignal | undefined;
 }
 
@@ -42,14 +42,22 @@ const reportMs = 10_000;
 const restoreRemedy =
   "move the data directory aside, then restore it from an exact copy, or from a snapshot (faultline runbook restore-snapshot --print)";
 
-/** Returns the member list of a damaged backend; empty if the damage is in that list. */
-export function intactMembers(backend: Backend): readonly MemberRecord[] {
-  try {
-    return storedMembers(backend);
-  } catch (error) {
-    if (error instanceof DamagedBackend) return [];
-    throw error;
-  }
+/** What a repair needs of the damaged backend. A part is absent if the damage is in it. */
+export interface IntactParts {
+  readonly members?: readonly MemberRecord[] | undefined;
+  readonly applied?: ReturnType<typeof storedHistory> | undefined;
+}
+
+export function intactParts(backend: Backend): IntactParts {
+  const ifIntact = <Value>(read: (backend: Backend) => Value): Value | undefined => {
+    try {
+      return read(backend);
+    } catch (error) {
+      if (error instanceof DamagedBackend) return undefined;
+      throw error;
+    }
+  };
+  return { members: ifIntact(storedMembers), applied: ifIntact(storedHistory) };
 }
 
 /**
@@ -76,7 +84,8 @@ export async function repairBackend(start: RepairStart): Promise<void> {
 }
 
 async function fetchBackend(start: RepairStart, identity: StoredIdentity, memberDirectory: string): Promise<void> {
-  const { flags, log, damage, members, signal } = start;
+  const { flags, log, damage, signal } = start;
+  const { members = [], applied } = start.intact;
   const { memberId, clusterId, restoredFrom } = identity;
   const isListed = members.some((record) => record.memberId === memberId);
   const known = isListed ? members : [...identity.members, ...identity.contacts, ...members];
@@ -88,6 +97,7 @@ async function fetchBackend(start: RepairStart, identity: StoredIdentity, member
     config: flags.config,
     segments: readSegments(walDirectoryOf(memberDirectory, flags.walHome)),
     members: known.map((record) => record.memberId),
+    applied,
     backend: { beginInstall: () => beginReplacement(join(memberDirectory, "snap"), damage.finding) },
     checksum,
     send: (message) => network.send(message),
