@@ -6,7 +6,7 @@
 import process from "node:process";
 
 /** For messages. */
-export const testedReleases = "Faultline is tested with Node 20.19, 22, 24 and 26";
+export const testedReleases = "Faultline is tested with Node 26";
 
 /** This release of Node lacks a private part that the command needs. */
 export class NodeReleaseError extends Error {

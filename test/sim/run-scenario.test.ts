@@ -191,7 +191,7 @@ test("an expected violation passes a test, and its lasting absence fails it", as
 test("a result says what its totals count, and which reads have the last writes", () => {
   const run = runPlan(planOf(leaderKilled, 17));
   expect(JSON.stringify(linesOfRun(run, undefined))).toMatch(
-    /the calls fit .*129 operations .* the other calls were refused.*in the last read of each key.*193 in all: 135 answered, 47 refused, 11 with .*watch 8 ok, 33 failed.*: 193 calls/,
+    /the calls fit .*132 operations .* the other calls were refused.*in the last read of each key.*196 in all: 138 answered, 47 refused, 11 with .*watch 8 ok, 33 failed.*: 196 calls/,
   );
   const { history } = runPlan(planWith([at(1).clockDrift("n1", 9)]));
   expect(linesOfResets(accountOfRun({ history }).account)).toEqual([expect.stringContaining("reset of clockDrift")]);

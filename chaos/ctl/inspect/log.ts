@@ -63,7 +63,7 @@ export function findLog(home: string): string {
 }
 
 function requestOf({ kind, data }: Entry): ShownRequest {
-  if (data.length === 0) return { request: { type: kind } };
+  if (kind === "empty") return { request: { type: kind } };
   const { identity, request } = decodeCommand(data);
   const user = identity?.type === "user" ? identity.name : undefined;
   return { user, request: request.type === "auth" ? request.change : request };

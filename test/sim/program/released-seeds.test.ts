@@ -25,7 +25,7 @@ test.each([24, 25])("the positions in FAULTLINE_SEED=%i:… mean the same faults
 
 test("a named seed still shows its bug, and its repeat command does too", async () => {
   const program = election({ isFenced: false });
-  const failure = await failureOf({ seeds: [25], faults: "all", shrink: false }, program);
+  const failure = await failureOf({ seeds: [27], faults: "all", shrink: false }, program);
   expect(failure.cause).toBeInstanceOf(StaleLeader);
   vi.stubEnv("FAULTLINE_SEED", /FAULTLINE_SEED=(\S+)/.exec(failure.message)?.[1]);
   onTestFinished(() => void vi.unstubAllEnvs());

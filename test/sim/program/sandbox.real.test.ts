@@ -90,7 +90,10 @@ test("a loop that polls the clock is named with its place", async () => {
 });
 
 test.each([{}, { auth: { username: "user", password: "word" } }])("a client %j fails after its run", async (more) => {
-  const [run] = await simulate(one, ({ connect }) => new Etcd3({ ...connect("late"), ...more }));
+  const [run] = await simulate(one, async ({ connect }) => {
+    await new Etcd3(connect()).get("key");
+    return new Etcd3({ ...connect("late"), ...more });
+  });
   await expect(run?.result.get("key").exec()).rejects.toThrow('"late" belongs to a simulation that has ended');
 });
 

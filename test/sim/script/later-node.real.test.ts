@@ -80,7 +80,7 @@ const search = ["sim", "--search-runs", "1", "--jobs", "1", "--target", file];
 test.each(Object.entries(changes))("a change of %s ends a search with exit code 2", (part, change) => {
   const { status, stderr } = faultlineAfter(change, ...search);
   expect(stderr).toContain(`the simulator cannot control ${part} of Node ${process.version}: `);
-  expect(stderr).toContain("Faultline is tested with Node 20.19, 22, 24 and 26");
+  expect(stderr).toContain("Faultline is tested with Node 26");
   expect(status).toBe(2);
 });
 
