@@ -23,13 +23,21 @@ interface Command {
   readonly run: (argv: readonly string[]) => Promise<number>;
 }
 
-const simulator = () => loadBundled("sim", () => import("./sim/commands/index.ts"));
-const real = () => loadBundled("real", () => import("./entry/commands/real-commands.ts"));
-const results = () => loadBundled("reports", () => import("./reports/commands.ts"));
+const realBundle = () => loadBundled("real", () => import("./entry/commands/real-commands.ts"));
+const simulator = () => withMask(loadBundled("sim", () => import("./sim/commands/index.ts")));
+const real = () => withMask(realBundle());
+const results = () => withMask(loadBundled("reports", () => import("./reports/commands.ts")));
+
+/** Hides secrets in all that the command prints. The mask comes from the bundle, because its modules would load slowly. */
+async function withMask<Bundle extends { maskTerminal(): void }>(loading: Promise<Bundle>): Promise<Bundle> {
+  const bundle = await loading;
+  bundle.maskTerminal();
+  return bundle;
+}
 
 async function member() {
   const { run } = await loadBundled("etcd", () => import("./chaos/etcd.ts"));
-  return { run: (argv: readonly string[]) => run(argv, async (...what) => (await real()).compileEtcd(...what)) };
+  return { run: (argv: readonly string[]) => run(argv, async (...what) => (await realBundle()).compileEtcd(...what)) };
 }
 
 const commands: readonly Command[] = [
@@ -208,10 +216,7 @@ async function main([name, ...argv]: readonly string[]): Promise<number> {
   }
   const command = commands.find((other) => other.name === name);
   // The programs of etcd print stored values exactly as their originals do.
-  if (!command?.name.startsWith("etcd")) {
-    for (const stream of [process.stdout, process.stderr]) escapeControls(stream);
-    (await import("./reports/secrets.ts")).maskTerminal();
-  }
+  if (!command?.name.startsWith("etcd")) for (const stream of [process.stdout, process.stderr]) escapeControls(stream);
   if (command !== undefined) return command.run(argv);
   if (["--help", "-h", "help", "--help-all"].includes(name)) {
     process.stdout.write(usage(name === "--help-all" || argv[0] === "all"));

@@ -9,3 +9,4 @@ export const report = async (argv: readonly string[]): Promise<number> =>
   (await import("./cli/report-command.ts")).runReport(argv);
 export const merge = async (argv: readonly string[]): Promise<number> =>
   (await import("./campaign/merge-command.ts")).runMerge(argv);
+export { maskTerminal } from "./secrets.ts";

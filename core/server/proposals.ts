@@ -182,8 +182,11 @@ export class Proposals {
 
   /** Whether a client of this incarnation waits for the entry with that id. */
   hasCaller(id: ProposalId): boolean {
-    const isOwn = id.origin === this.#origin && id.incarnation === this.#incarnation;
-    return isOwn && this.#waiting.get(id.sequence) !== undefined;
+    return this.#isOwn(id) && this.#waiting.get(id.sequence) !== undefined;
+  }
+
+  #isOwn(id: ProposalId): boolean {
+    return id.origin === this.#origin && id.incarnation === this.#incarnation;
   }
 
   /** The entry with that id was applied. Returns undefined when no client of this incarnation waits for it. */
@@ -192,7 +195,7 @@ export class Proposals {
       "proposal/applied-after-restart",
       id.incarnation !== this.#incarnation && this.#waiting.size > 0 && id.origin === this.#origin,
     );
-    if (id.origin !== this.#origin || id.incarnation !== this.#incarnation) return undefined;
+    if (!this.#isOwn(id)) return undefined;
     const waiting = this.#waiting.get(id.sequence);
     if (waiting?.requestId === undefined) return undefined;
     this.#waiting.delete(id.sequence);

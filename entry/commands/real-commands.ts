@@ -17,3 +17,4 @@ export const init = async (argv: readonly string[]): Promise<number> =>
 
 export const compileEtcd: CompileEtcd = async (target, name) =>
   (await import("../../sim/campaign/etcd-builds.ts")).nativeProgramOf(target, name);
+export { maskTerminal } from "../../reports/secrets.ts";

@@ -24,3 +24,4 @@ export async function bugs(argv: readonly string[]): Promise<number> {
   if (command !== undefined) return command.run(argv);
   throw new UsageError("faultline bugs changes Faultline's own sources: run it in a checkout of them");
 }
+export { maskTerminal } from "../../reports/secrets.ts";

@@ -31,7 +31,7 @@ async function expectRefusal(line: string, remedy: string): Promise<void> {
   expect(await printedFor(line)).toMatchObject({ code: 2, stderr: expect.stringContaining(remedy) });
 }
 
-test("no command defines a shared flag again, except for the earlier name of --excuse", () => {
+test("no command defines a shared flag again", () => {
   const top = readdirSync(root)
     .filter((path) => path.endsWith(".ts"))
     .map((path) => ({ path, text: readFileSync(join(root, path), "utf8") }));
@@ -44,10 +44,7 @@ test("no command defines a shared flag again, except for the earlier name of --e
         shared.includes(name) ? `${path} ${name}` : [],
       ),
     );
-  expect(definitions.sort()).toEqual([
-    "chaos/drill/commands/drill-command.ts --known",
-    "reports/cli/flags.ts --target",
-  ]);
+  expect(definitions.sort()).toEqual(["reports/cli/flags.ts --target"]);
 });
 
 test.each(["all", "sim", "drill", "run"])("%s refuses a wrong range of seeds in the same words", async (name) => {
@@ -87,7 +84,6 @@ test.each([
   ["run --pairs 4 true", "add --checks all"],
   ["run --jobs 65 true", "give at most 64"],
   ["run --seeds 1000001 true", "at most 1000000 seeds"],
-  ["drill --known known", "give --excuse"],
   ["drill --shrink-s 5", "add --search-s"],
   ["drill --search-s 0 --shrink-s 5", "add --search-s"],
   ["sim --search-s 0 --seeds 5 --keep-going", "--keep-going applies to a search"],
@@ -102,7 +98,6 @@ test.each([
   ["bugs --by drills --budget-cpu-s 5", "--budget-cpu-s applies to the simulator"],
   ["bugs log-is-never-synced --by seeds", "--by seeds applies to the simulator"],
   ["bugs zzzzzzzzzzzzzzzz", "faultline list bugs lists all"],
-  ["drill --search-s 5 --excuse a --known b", "cannot be used with"],
   ["drill --search-s 5 --seeds 3", "leave --seeds out"],
   ["drill --search-s 5 --jobs 17", "at most 16 clusters"],
   ["drill --seeds 3 --plan plan.json", "cannot be used with"],
@@ -112,7 +107,6 @@ test.each([
 test.each([
   ["sim", "--without-invariants"],
   ["replay", "--without-invariants"],
-  ["drill", "--known"],
 ])("only the full help of %s has %s", async (name, rare) => {
   const short = await printedFor(`${name} --help`);
   const full = [await printedFor(`${name} --help-all`), await printedFor(`${name} --help all`)];
@@ -123,14 +117,6 @@ test.each([
 test("an error about the directory of excused causes names the flag that the user gave", async () => {
   const file = join(temporaryFolder({ file: "" }), "file");
   await expectRefusal(`drill --search-s 5 --excuse ${file}`, `--excuse ${file}`);
-  await expectRefusal(`drill --search-s 5 --known ${file}`, `--known ${file}`);
-});
-
-test("a drill warns that --known accepts new failures, and names --excuse", async () => {
-  // The scenario is refused after the warning, so no search runs.
-  const printed = (flag: string) => printedFor(`drill no-such-scenario --search-s 5 ${flag} ${temporaryFolder({})}`);
-  expect((await printed("--known")).stderr).toMatch(/^warning .*--known accepts each new failure.*write --excuse \//m);
-  expect((await printed("--excuse")).stderr).not.toContain("warning");
 });
 
 const shortScenario = (name: string) => `import { workload } from "faultline";

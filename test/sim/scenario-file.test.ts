@@ -56,7 +56,8 @@ test("a scenario has the same plans as a file and as a built-in scenario", async
 });
 
 test("threads give the same runs as one thread, even if the file has state, and report a late mistake", async () => {
-  const faults = 'faults: ({ random }) => [at(100 * ++calls).kill(random.below(9) === 0 ? "n9" : "n1")]';
+  // The plans of the first seeds are checked before any run. The mistake is in seed 14.
+  const faults = 'faults: ({ random }) => [at(100 * ++calls).kill(random.below(14) === 0 ? "n9" : "n1")]';
   const { folder, file, sim } = projectWith(`${scenarioText(faults)}let calls = 0;`);
   const flags = ["--seeds", "20", "--json"];
   const here = await sim(...flags);

@@ -90,7 +90,7 @@ export const firstEndText = ({ name, status, log }: ServiceEnd): string =>
 export const doubtOfEnd = ({ name, status, log }: ServiceEnd): Untested => ({
   ...doubtOf(
     `${name} ends with ${statusText(status)} without any fault (${complaintsIn(log)[0]?.identity ?? "no message"})`,
-    'it may never do its work; correct its command, or let it exit with 0 if that end is intended',
+    "it may never do its work; correct its command, or let it exit with 0 if that end is intended",
   ),
   failingService: name,
 });

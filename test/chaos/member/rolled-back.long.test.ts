@@ -45,7 +45,9 @@ test("within one boot, the member notices the rollback, and waits for the holder
 test("after a reboot, the writes survive if their holder answers, although it campaigns last", async () => {
   const { n1, n2, n3 } = await afterWrites();
   await n3.rollBack({ isRebooted: true });
-  await n1.start({ flags: ["--election-timeout=6000", "--initial-election-tick-advance=false"] }).logged("starting an etcd server");
+  await n1
+    .start({ flags: ["--election-timeout=6000", "--initial-election-tick-advance=false"] })
+    .logged("starting an etcd server");
   await serving(n2, n3);
   for (const machine of [n1, n2, n3]) expect(await machine.count("alone")).toBe(20);
   expect(n3.process?.log).not.toContain("was rolled back");

@@ -90,11 +90,11 @@ describe.skipIf(lack)(`a folder${lack ? ` (${lack})` : ""}`, () => {
   });
 
   test.each([
-    ["gives up after EXDEV", 'rename "/tmp/f", "f" or die $!', only("failedWrite"), "/tmp is another file system"],
-    ["does without io_uring", 'syscall 425, 1, 0; open F, ">g"', only("kill"), "io_uring_setup"],
-  ])("holds if its driver %s, and lists that as not tested", async (_, code, except, text) => {
+    ["gives up after EXDEV", 'rename "/tmp/f", "f" or die $!', only("failedWrite"), "unknown", "except=separateTmp"],
+    ["does without io_uring", 'syscall 425, 1, 0; open F, ">g"', only("kill"), "holds", "io_uring_setup"],
+  ])("says what it has not tested if its driver %s", async (_, code, except, expected, text) => {
     const { verdict, untested } = await search({ singleton_driver_a: perl(code) }, except);
-    expect(verdict).toBe("holds");
+    expect(verdict).toBe(expected);
     expect(JSON.stringify(untested)).toContain(text);
   });
 

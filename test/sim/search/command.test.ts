@@ -131,7 +131,7 @@ test("runs that reach a limit of recovery are marked and counted", async () => {
   const { runs, stderr } = await faultline("sim --scope raft --seeds 120 --jobs 1 --json");
   const limited = runs.filter(({ limit }) => limit !== undefined);
   const blocked = limited.filter((run) => run.blocked).length;
-  expect(stderr).toContain(`limits   ${limited.length} runs ended early`);
+  expect(stderr).toContain(`limits   ${limited.length} runs reached`);
   expect(stderr.replace(/\s+/g, " ")).toContain(
     `${limited.length - blocked} may have lost a write or a vote, ${blocked} only blocked the cluster`,
   );
