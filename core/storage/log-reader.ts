@@ -85,7 +85,7 @@ interface BadPlace {
   readonly text: string;
 }
 
-export const restoreAdvice =
+const restoreAdvice =
   "Do not start this member on this log. Put the damaged file back from an exact copy, or move the data directory aside, remove the member from the cluster and add it again.";
 
 /**

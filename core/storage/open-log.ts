@@ -11,7 +11,7 @@ import { hexOf, indexOf, type LogIndex, type Term } from "../ids.ts";
 import type { LogOperation } from "../output.ts";
 import { blankHardState } from "../raft/hard-state.ts";
 import type { EntryList, HardState } from "../raft/message.ts";
-import { type Damage, missingEnd, restoreAdvice } from "./log-reader.ts";
+import { type Damage, missingEnd } from "./log-reader.ts";
 import {
   createLog,
   type DoubtfulBytes,
@@ -100,7 +100,7 @@ function oldLog(opening: LogOpening): OpenedLog | Refused {
   const { applied, config, segments } = opening;
   const recovered = recoverLog(segments, config);
   if (!recovered.ok) {
-    return recovered.damage === undefined ? recovered : damagedLog(opening, recovered.damage, recovered.reason);
+    return recovered.damage === undefined ? recovered : damagedLog(opening, recovered.damage);
   }
   const wrong = refusalOf(opening, recovered);
   if (wrong !== undefined) return wrong;
@@ -162,17 +162,18 @@ function brokenOff(
   }
   const lastIndex = log.base.index + log.entries.length;
   const text = `the write-ahead log ends at index ${lastIndex}, in segment ${log.store.lastSegment}, but the backend holds entries up to index ${applied.index}: the end of the log is missing`;
-  return damagedLog(opening, missingEnd(segments, log, text), `${text}. ${restoreAdvice}`);
+  return damagedLog(opening, missingEnd(segments, log, text));
 }
 
+const adviceWithoutVoters =
+  "No other voter is known that could send the missing entries. If this is the only member, you can keep all data except the writes that only the log had: faultline etcdutl snapshot restore DATA-DIR --skip-hash-check --apply-log=false --data-dir NEW-DIR. Or put the damaged file back from an exact copy, or restore a snapshot. If the cluster has other members, move the data directory aside, remove this member and add it again.";
+
 /** Salvages the log if the other members have what was lost. A member without others cannot know what is missing. */
-function damagedLog(opening: LogOpening, damage: Damage, reason: string): OpenedLog | Refused {
+function damagedLog(opening: LogOpening, damage: Damage): OpenedLog | Refused {
   const wrong = refusalOf(opening, { identity: damage.identity, base: damage.before?.base ?? noPlace });
   if (wrong !== undefined) return wrong;
-  if (!opening.canBeFilledUp) {
-    const alone = `No other voter is known here that could fill this member up by itself. If the cluster has no other member, restore a snapshot, or give up the writes that only the log had: faultline etcdutl snapshot restore DATA-DIR --skip-hash-check --apply-log=false --data-dir NEW-DIR`;
-    return { ok: false, reason: `${reason} ${alone}`, finding: damage.text };
-  }
+  if (!opening.canBeFilledUp)
+    return { ok: false, reason: `${damage.text}. ${adviceWithoutVoters}`, finding: damage.text };
   const salvaged = salvageLog(damage, opening);
   reached("disk/log-salvaged");
   reached("disk/salvage-kept-entries", salvaged.entries.length > 0);

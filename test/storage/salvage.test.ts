@@ -203,9 +203,7 @@ describe("a damaged log", () => {
     const log = open(flipped(disk.segments, 0, 200), { canBeFilledUp: false });
     expect(log).toEqual({
       ok: false,
-      reason: expect.stringMatching(
-        /the disk damaged it\. Do not start .* exact copy, .* No other voter is known here.* --apply-log=false/,
-      ),
+      reason: expect.stringMatching(/the disk damaged it\. No other voter is known .* --apply-log=false .* exact copy/),
       finding: expect.stringMatching(/the disk damaged it$/),
     });
   });

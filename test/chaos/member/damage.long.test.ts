@@ -110,8 +110,7 @@ describe("a bit flips in the middle of the log", () => {
     const before = contents();
     member.start();
     expect(await member.ended()).toEqual({ exitCode: 1, signal: null });
-    expect(member.log).toContain("the disk damaged it. Do not start this member on this log.");
-    expect(member.log).toContain("No other voter is known here that could fill this member up by itself.");
+    expect(member.log).toContain("the disk damaged it. No other voter is known that could send the missing entries.");
     expect(contents()).toEqual(before);
   });
 });
