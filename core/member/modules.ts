@@ -5,7 +5,7 @@
 import { encodeCommand, isWrite } from "../apply/command.ts";
 import type { Applied, RoomOf, StateMachine } from "../apply/state-machine.ts";
 import type { MemberConfig } from "../config.ts";
-import { AnswerMemory, noCaller } from "../mvcc/answer-memory.ts";
+import { AnswerMemory, noCaller, type UnsentAnswerBytes } from "../mvcc/answer-memory.ts";
 import type { Backend, Checksum, Random } from "../ports.ts";
 import type { Entry } from "../raft/message.ts";
 import { Raft } from "../raft/raft.ts";
@@ -54,7 +54,7 @@ export interface MemberOptions {
   readonly history?: HistoryRecord;
   readonly nowMs: number;
   /** The memory of the answers that the world has not sent yet. Default: none. */
-  readonly unsentAnswerBytes?: () => number;
+  readonly unsentAnswerBytes?: UnsentAnswerBytes;
   /** Called after each applied operation on keys, leases, alarms or users, so that the world can measure it. */
   readonly onApplied?: (operation: string, ok: boolean) => void;
 }

@@ -46,15 +46,20 @@ export const unlimitedRoom: AnswerRoom = { isClosed: false, take: () => true, re
 /** For a write whose caller does not wait at this member. */
 export const noCaller: AnswerRoom = { isClosed: true, take: () => false, release() {} };
 
+/**
+ * Returns the memory of the complete answers that the world still holds. If that exceeds `bytesMax`, the world may first
+ * give up answers that their clients do not read. It must not step the member meanwhile.
+ */
+export type UnsentAnswerBytes = (bytesMax: number) => number;
+
 export class AnswerMemory {
   readonly #bytesMax: number;
   readonly #smallBytesMax: number;
-  readonly #unsentBytes: () => number;
+  readonly #unsentBytes: UnsentAnswerBytes;
   /** Of the answers that are being built. */
   takenBytes = 0;
 
-  /** @param unsentBytes the memory of the complete answers that the world still holds */
-  constructor({ answerBytesMax }: Pick<MemberConfig, "answerBytesMax">, unsentBytes: () => number = () => 0) {
+  constructor({ answerBytesMax }: Pick<MemberConfig, "answerBytesMax">, unsentBytes: UnsentAnswerBytes = () => 0) {
     this.#bytesMax = answerBytesMax;
     this.#smallBytesMax = Math.min(smallBytesMax, answerBytesMax / 4);
     this.#unsentBytes = unsentBytes;
@@ -66,7 +71,9 @@ export class AnswerMemory {
 
   /** Whether an answer that has taken so much may continue. */
   allows(ownBytes: number): boolean {
-    return ownBytes <= this.#smallBytesMax || this.takenBytes + this.#unsentBytes() <= this.#bytesMax;
+    if (ownBytes <= this.#smallBytesMax) return true;
+    const leftBytes = this.#bytesMax - this.takenBytes;
+    return leftBytes >= 0 && this.#unsentBytes(leftBytes) <= leftBytes;
   }
 }
 
