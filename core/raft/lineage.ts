@@ -12,7 +12,7 @@ import { indexOf, type LogIndex, noIndex, noTerm, type Term, termOf } from "../i
 import type { Random } from "../ports.ts";
 import type { Entry, Lineage, TermStart } from "./message.ts";
 
-/** Older terms are dropped. A log that ends before the remaining ones cannot be compared. */
+/** Older terms are dropped. A log that ends before the remaining ones is compared by terms alone. */
 export const termsMax = 512;
 
 /** The mark of a term that a forced new cluster, a restore or release 0.6.0 has begun. It proves nothing. */
@@ -47,6 +47,18 @@ export function differAt(one: Lineage, other: Lineage, index: number): boolean {
   const otherStart = termStartAt(other, index);
   if (start === undefined || otherStart === undefined) return false;
   return start.term !== otherStart.term || haveOtherMarks(start, otherStart);
+}
+
+/**
+ * Whether an entry of another log contradicts the committed entries by its term. This finds less than a lineage does, and
+ * serves where the other log has none. Terms never decrease, so an entry after the commit index has at least the last term.
+ */
+export function contradictsCommitted(
+  own: { readonly commitIndex: LogIndex; termAt(index: LogIndex): Term | undefined },
+  { index, term }: Pick<Entry, "index" | "term">,
+): boolean {
+  const ownTerm = own.termAt(index < own.commitIndex ? index : own.commitIndex);
+  return ownTerm !== undefined && (index > own.commitIndex ? term < ownTerm : term !== ownTerm);
 }
 
 /** Returns a term of `own`, from the index on, that has had another leader in the other log. */

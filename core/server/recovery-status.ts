@@ -104,7 +104,7 @@ function evidenceText(divergence: Divergence, members: readonly MemberRecord[]):
     case "entries":
       return `entry ${divergence.index} is committed here, but ${other} has another entry there`;
     case "twoLeaders":
-      return `term ${divergence.term} has had one leader here, and another one for ${other}`;
+      return `two different leaders have written the entries of term ${divergence.term} here and at ${other}`;
     default:
       return unreachable(divergence);
   }

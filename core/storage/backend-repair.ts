@@ -12,7 +12,7 @@ import { reached } from "../coverage/reached.ts";
 import { indexOf, type LogIndex, type MemberId, noIndex, noTerm, type Term } from "../ids.ts";
 import type { PeerMessage } from "../peer/message.ts";
 import type { Backend, Checksum } from "../ports.ts";
-import { differAt, termWithTwoLeaders, withTerm } from "../raft/lineage.ts";
+import { contradictsCommitted, differAt, termStartAt, termWithTwoLeaders, withTerm } from "../raft/lineage.ts";
 import type { AppendRejected, Lineage, SnapshotChunk } from "../raft/message.ts";
 import { type Damage, readLog } from "./log-reader.ts";
 import type { LogSegment } from "./log-store.ts";
@@ -55,7 +55,7 @@ export class BackendRepair {
   readonly #after: LogIndex;
   /** Of the damaged backend, and of the log after it. */
   readonly #lineage: Lineage;
-  readonly #commitIndex: number;
+  readonly #commitIndex: LogIndex;
   readonly #peers: MemberId[] = [];
   #leaderTerm: Term = noTerm;
   #ticks = 0;
@@ -70,7 +70,7 @@ export class BackendRepair {
     this.#log = log.ok ? log : log.damage?.before;
     this.#after = indexOf(Math.max(1, (this.#log?.base.index ?? 0) - 1));
     const { index = noIndex, lineage = [] } = options.applied ?? {};
-    this.#commitIndex = Math.max(index, this.#log?.hardState.commitIndex ?? noIndex);
+    this.#commitIndex = indexOf(Math.max(index, this.#log?.hardState.commitIndex ?? noIndex));
     this.#lineage = lineage;
     for (const entry of this.#log?.entries ?? [])
       if (entry.index > index && entry.term !== this.#lineage.at(-1)?.term)
@@ -127,11 +127,11 @@ export class BackendRepair {
     if (from !== (this.source ?? from) || snapshotIndex <= this.#after) return false;
     if (termWithTwoLeaders(this.#lineage, lineage, noIndex) !== undefined) return false;
     if (differAt(this.#lineage, lineage, Math.min(this.#commitIndex, snapshotIndex))) return false;
-    // A leader of release 0.6.0 sends no lineage.
-    if (this.#log === undefined || snapshotIndex > this.#log.hardState.commitIndex) return true;
-    const { base, entries } = this.#log;
-    const term = snapshotIndex === base.index ? base.term : entries.at(snapshotIndex - base.index - 1)?.term;
-    return term === undefined || term === snapshotTerm;
+    const termAt = (index: LogIndex) => termStartAt(this.#lineage, index)?.term;
+    return !contradictsCommitted(
+      { commitIndex: this.#commitIndex, termAt },
+      { index: snapshotIndex, term: snapshotTerm },
+    );
   }
 
   #take(chunk: SnapshotChunk): void {

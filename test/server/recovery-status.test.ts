@@ -73,6 +73,6 @@ test("a member without a leader names the member whose log is the reason", () =>
   expect(textOf(undefined)).toBeUndefined();
   expect(textOf({ type: "holder", from })).toMatch(/^m2 \(b\) has reported log entries .* gone for good, restart/);
   expect(textOf({ type: "twoLeaders", from, term: termOf(3) })).toMatch(
-    /^this member and m2 \(b\) have different histories: term 3 .* delete nothing/,
+    /^this member and m2 \(b\) have different histories: .* of term 3 .* delete nothing/,
   );
 });

@@ -17,6 +17,7 @@
  * Nothing in an existing directory is changed before it is known to belong to this member.
  */
 
+import { randomUUID } from "node:crypto";
 import { accessSync, constants, existsSync, readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
 import {
@@ -100,7 +101,7 @@ export async function openDataDirectory(
     const points = new FaultPoints(process.env[faultPointsVariable]);
     const onWait = (error: unknown): void => log.error("waiting for disk space", { error: messageOf(error) });
     const reserve = new DiskReserve({ directory: walHome ?? memberDirectory, beside: memberDirectory, points, onWait });
-    const witness = new Witness({ dataDirectory: flags.dataDirectory, path: points.durableRecordPath, log });
+    const witness = new Witness(points.durableRecordPath, log);
     const walDirectory = walDirectoryOf(memberDirectory, walHome);
     const backendDirectory = join(memberDirectory, "snap");
     const found = readIdentity(memberDirectory);
@@ -112,7 +113,7 @@ export async function openDataDirectory(
           `--force-new-cluster needs the data of an existing member, but ${memberDirectory} has none; give the --data-dir of the surviving member`,
         );
       }
-      const identity = await newIdentity(flags, walDirectory, acquaintance);
+      const identity = { ...(await newIdentity(flags, walDirectory, acquaintance)), directoryId: randomUUID() };
       const { backend } = openBackend(backendDirectory);
       const segments = readSegments(walDirectory);
       // The identity comes last, because a start that finds it does not repeat these syncs.
@@ -155,7 +156,7 @@ export async function openDataDirectory(
     const signs = { walDirectory, identityPath: identityPathOf(memberDirectory), rollback };
     const disk = await reserve.withSpace(() => evidenceOf(signs, flags, log));
     const { backend } = openBackend(backendDirectory);
-    const identity = { ...found, incarnation: beginIncarnation(found.incarnation) };
+    const identity = { directoryId: randomUUID(), ...found, incarnation: beginIncarnation(found.incarnation) };
     await reserve.withSpace(() => writeIdentity(memberDirectory, identity));
     return { identity, disk, backend, segments, walDirectory, lock, reserve, points, witness };
   } catch (error) {
@@ -178,7 +179,9 @@ async function evidenceOf(
     log.warn(`${what}; it is taken for up to date because --trust-data-dir is set`, { evidence: reason });
     return "unknown";
   }
-  log.warn(`${what} and may be out of date; other voters must confirm its state`, { evidence: reason });
+  log.warn(`${what} and may be out of date; the other voters, if there are any, must confirm its state`, {
+    evidence: reason,
+  });
   await markAsCopy(found.walDirectory);
   return "copied";
 }

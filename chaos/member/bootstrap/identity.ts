@@ -91,6 +91,8 @@ export interface StoredIdentity {
   readonly contacts: readonly MemberRecord[];
   /** Last incarnation that started on this directory; see core/raft/recovery/next-incarnation.ts. */
   readonly incarnation: number;
+  /** Random, from the first start on. Copies of the directory share it. It names the witness: see witness.ts. */
+  readonly directoryId?: string;
   /** Restored from a snapshot, with a generated token: --initial-cluster-token may differ then. */
   readonly isRestored?: boolean;
   /** Revision and hash of the restored content, as a phrase for messages. */
@@ -136,6 +138,7 @@ export function readIdentity(memberDirectory: string): StoredIdentity | { readon
     members: found.members.map(recordOf),
     contacts: (found.contacts ?? []).map(recordOf),
     incarnation: found.incarnation,
+    ...(/^[\da-f-]{36}$/.test(`${found.directoryId}`) ? { directoryId: `${found.directoryId}` } : {}),
     ...(typeof found.restoredFrom === "string" ? { restoredFrom: found.restoredFrom } : {}),
     ...(found.isRestored === true ? { isRestored: true } : {}),
     history: found.divergence === undefined ? {} : { divergence: found.divergence },
@@ -162,6 +165,7 @@ export function writeIdentity(memberDirectory: string, identity: StoredIdentity)
     members: identity.members.map(storedMember),
     ...(identity.contacts.length > 0 ? { contacts: identity.contacts.map(storedMember) } : {}),
     incarnation: identity.incarnation,
+    ...(identity.directoryId === undefined ? {} : { directoryId: identity.directoryId }),
     ...(identity.restoredFrom === undefined ? {} : { restoredFrom: identity.restoredFrom }),
     ...(identity.isRestored === true ? { isRestored: true } : {}),
     ...identity.history,
@@ -213,6 +217,7 @@ const storedMember = ({ memberId, peerUrls }: MemberRecord): StoredMember => ({
 });
 
 interface StoredForm {
+  readonly directoryId?: unknown;
   readonly format: 1 | 2 | 3;
   readonly memberId: string;
   readonly clusterId: string;

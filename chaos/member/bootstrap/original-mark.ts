@@ -34,7 +34,8 @@ export function examineDirectory(paths: {
   const file = statOf(path);
   if (file === undefined) return examineUnmarked(identityPath);
   const mark = parseMark(readFileSync(path, "utf8"));
-  if (mark === undefined) return { disk: "copied", reason: `${path} does not describe an original directory` };
+  if (mark === undefined)
+    return { disk: "copied", reason: `${path} is damaged, or an earlier start has found a copy or a rollback` };
   if (!describes(mark.file, file)) return { disk: "copied", reason: `${path} is not the file that this member wrote` };
   if (!describes(mark.log, statOf(walDirectory))) {
     return { disk: "copied", reason: `${walDirectory} is not the directory that this member wrote` };

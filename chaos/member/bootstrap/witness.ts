@@ -1,31 +1,21 @@
-/*
- * Notices that the disk of a member was rolled back while its machine kept running. A rollback of a volume restores every
- * file with its identity, so only a record outside of that disk can show it. The member keeps its durable record
- * (../disk/durable-record.ts) in memory for that. A missing witness proves nothing: the machine may have restarted.
- */
-import { hash } from "node:crypto";
 import { lstatSync, mkdirSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join, resolve } from "node:path";
-import { hexOf } from "../../../core/index.ts";
+import { join } from "node:path";
 import { messageOf } from "../../../core/text.ts";
-import { type DurablePlace, DurableRecord, readDurableRecord, type Writer } from "../disk/durable-record.ts";
+import { type DurablePlace, DurableRecord, readDurableRecord } from "../disk/durable-record.ts";
 import type { Log } from "../log/log.ts";
 import type { StoredIdentity } from "./identity.ts";
 
 const recordsMax = 1_000;
 
 export class Witness {
+  readonly #drillPath: string | undefined;
   readonly #log: Log;
-  /** Undefined if no record can be kept. */
-  #path: string | undefined;
 
-  /** @param path a drill's place for the record. Default: memory */
-  constructor(options: { readonly dataDirectory: string; readonly path: string | undefined; readonly log: Log }) {
-    this.#log = options.log;
-    this.#attempt(() => {
-      this.#path = options.path ?? pathInMemory(options.dataDirectory);
-    });
+  /** @param drillPath a drill's place for the record. Default: memory */
+  constructor(drillPath: string | undefined, log: Log) {
+    this.#drillPath = drillPath;
+    this.#log = log;
   }
 
   /**
@@ -33,25 +23,27 @@ export class Witness {
    *
    * @returns the evidence of a rollback; undefined if there is none
    */
-  rollbackOf(identity: StoredIdentity, end: DurablePlace): string | undefined {
-    const path = this.#path;
-    const record = path === undefined ? undefined : this.#attempt(() => readDurableRecord(path));
-    const { member, incarnation } = writerOf(identity);
-    // Another member, or an earlier directory of this one, may have had the same path.
-    if (record?.member !== member || record.incarnation < incarnation) return undefined;
-    if (record.incarnation > incarnation) return `${path} records a later start of this member`;
-    const isShorter = end.segment === record.segment ? end.offset < record.offset : end.segment < record.segment;
-    return isShorter
-      ? `${path} records that the log has reached byte ${record.offset} of ${record.segment}`
-      : undefined;
+  rollbackOf({ directoryId, incarnation }: StoredIdentity, end: DurablePlace): string | undefined {
+    if (directoryId === undefined) return undefined;
+    return this.#attempt(() => {
+      const path = this.#drillPath ?? pathInMemory(directoryId);
+      const record = readDurableRecord(path);
+      if (record?.directoryId !== directoryId || record.incarnation < incarnation) return undefined;
+      if (record.incarnation > incarnation) return `${path} records a later start of this member`;
+      const { segment, offset, isSynced } = record;
+      const isShorter = end.segment === segment ? end.offset < offset : end.segment < segment;
+      // A start records the log as it has found it, and may then remove a torn end.
+      return isSynced && isShorter
+        ? `${path} records that the log has reached byte ${offset} of ${segment}`
+        : undefined;
+    });
   }
 
   /** Begins the record of a new incarnation. Later notes overwrite this one, so they need no further memory. */
-  begin(identity: StoredIdentity, end: DurablePlace): DurableRecord | undefined {
-    const path = this.#path;
-    if (path === undefined) return undefined;
+  begin({ directoryId, incarnation }: StoredIdentity, end: DurablePlace): DurableRecord | undefined {
+    if (directoryId === undefined) return undefined;
     return this.#attempt(() => {
-      const record = new DurableRecord(path, writerOf(identity));
+      const record = new DurableRecord(this.#drillPath ?? pathInMemory(directoryId), { directoryId, incarnation });
       record.note(end);
       return record;
     });
@@ -70,22 +62,17 @@ export class Witness {
 }
 
 /** Removes the witness in memory, as a restart of the machine does. For tests. */
-export const removeWitness = (dataDirectory: string): void => rmSync(pathInMemory(dataDirectory), { force: true });
-
-const writerOf = ({ clusterId, memberId, incarnation }: StoredIdentity): Writer => ({
-  member: `${hexOf(clusterId)}/${hexOf(memberId)}`,
-  incarnation,
-});
+export const removeWitness = (directoryId: string): void => rmSync(pathInMemory(directoryId), { force: true });
 
 /** @throws if another user has taken the folder, and could forge the record */
-function pathInMemory(dataDirectory: string): string {
+function pathInMemory(directoryId: string): string {
   const userId = process.getuid?.() ?? 0;
   const folder = join(process.platform === "linux" ? "/dev/shm" : tmpdir(), `faultline-${userId}`);
   mkdirSync(folder, { recursive: true, mode: 0o700 });
   const stats = lstatSync(folder);
   if (!stats.isDirectory() || stats.uid !== userId) throw new Error(`${folder} is not a directory of this user`);
   removeOldest(folder);
-  return join(folder, hash("sha256", resolve(dataDirectory)));
+  return join(folder, directoryId);
 }
 
 /** No member removes its record, and each takes a page of memory. A machine for tests has many short-lived members. */

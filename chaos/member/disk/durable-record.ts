@@ -20,9 +20,12 @@ export interface DurablePlace {
 
 /** The incarnation that writes a record. */
 export interface Writer {
-  readonly member: string;
+  readonly directoryId: string;
   readonly incarnation: number;
 }
+
+/** `isSynced` is false in the first note of an incarnation, which is no report of a sync. */
+type StoredRecord = DurablePlace & Writer & { readonly isSynced: boolean };
 
 export class DurableRecord {
   readonly #path: string;
@@ -35,10 +38,11 @@ export class DurableRecord {
   }
 
   note({ segment, offset }: DurablePlace): void {
-    const { member, incarnation } = this.#writer;
+    const { directoryId, incarnation } = this.#writer;
+    const isSynced = this.#handle !== undefined;
     // The record of the previous incarnation stays until this one writes its first.
     this.#handle ??= openSync(this.#path, constants.O_RDWR | constants.O_CREAT, 0o600);
-    writeSync(this.#handle, `${JSON.stringify({ segment, offset, member, incarnation })}\n`, 0);
+    writeSync(this.#handle, `${JSON.stringify({ segment, offset, directoryId, incarnation, isSynced })}\n`, 0);
   }
 
   close(): void {
@@ -55,7 +59,7 @@ export function endOfLog(segments: readonly { readonly name: string; readonly by
 }
 
 /** @returns undefined if no member has written a record */
-export function readDurableRecord(path: string): (DurablePlace & Writer) | undefined {
+export function readDurableRecord(path: string): StoredRecord | undefined {
   const line = unlessFailsWith(["ENOENT"], () => readFileSync(path, "utf8"))?.split("\n")[0] ?? "";
-  return line === "" ? undefined : (JSON.parse(line) as DurablePlace & Writer);
+  return line === "" ? undefined : (JSON.parse(line) as StoredRecord);
 }

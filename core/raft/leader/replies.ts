@@ -7,13 +7,26 @@ import { assert } from "../../assert.ts";
 import { reached } from "../../coverage/reached.ts";
 import { indexOf, type LogIndex, noIndex } from "../../ids.ts";
 import type { Leadership } from "../leadership.ts";
-import type { AppendAccepted, AppendRejected, HeartbeatReply } from "../message.ts";
+import type { AppendAccepted, AppendRejected, HeartbeatReply, RaftMessage } from "../message.ts";
 import { promiseMsOf } from "../read-lease.ts";
 import type { RaftState } from "../state.ts";
 import { maybeCommit } from "./commit.ts";
 import type { Progress } from "./progress.ts";
 import { maybeProven, releaseReads } from "./proof.ts";
 import { maybeSendTimeoutNow } from "./transfer.ts";
+
+export function impossibilityOf(
+  { log, term }: RaftState,
+  leadership: Leadership,
+  message: RaftMessage,
+): string | undefined {
+  const { type } = message;
+  if (type === "appendAccepted" && message.term === term && message.matchIndex > log.lastIndex)
+    return "acknowledges an entry that was never sent";
+  if (type === "heartbeatReply" && message.term === term && message.readRound > leadership.reads.lastRound)
+    return "confirms a read round that never began";
+  return undefined;
+}
 
 /** This incarnation of the follower counts from now on. Its earlier acknowledgements may complete a quorum. */
 export function beginCounting(state: RaftState, leadership: Leadership, progress: Progress): void {

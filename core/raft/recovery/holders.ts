@@ -9,7 +9,7 @@
  * starting member keeps asking the voters for their logs, and neither campaigns nor votes against their answers:
  * - The candidate must have every entry that an answer reports as committed. Every legitimate leader has them.
  * - Its log must be as up to date as that of each voter which still answers and can lead. That voter is elected instead.
- *   A voter that becomes silent blocks no election, so any intact majority still continues alone.
+ *   A voter that becomes silent blocks no election, so an intact majority continues without it.
  * Tests: the interaction files whose names begin with `holder-`.
  */
 import { reached } from "../../coverage/reached.ts";

@@ -237,7 +237,6 @@ export function handleHelloReply(state: MemberState, procedure: RecoveryProcedur
     return;
   }
   procedure.answered.add(message.from);
-  if (message.leads && isNamed(state, message.applied)) procedure.hasLeaderAnswered = true;
   maybeFinishChecking(state, procedure);
 }
 
@@ -413,8 +412,8 @@ function missingOfHalf(
 }
 
 /**
- * Ends the check once enough voters have answered and, in addition, all of them or the leader have, or an election timeout
- * has passed. More answers reveal more losses, and the wait costs nothing: an election takes as long.
+ * Ends the check once enough voters have answered and, in addition, all of them have or an election timeout has passed.
+ * More answers reveal more losses. The answer of a leader is not enough: it may be deposed, and know of none.
  */
 function maybeFinishChecking(state: MemberState, procedure: RecoveryProcedure): void {
   if (missingVoters(state, procedure) > 0) return;
@@ -423,11 +422,8 @@ function maybeFinishChecking(state: MemberState, procedure: RecoveryProcedure): 
   const isAwaited = [...procedure.asked].some((id) => !procedure.answered.has(id));
   const haveAll = others.length > 0 && !isAwaited && others.every((id) => procedure.answered.has(id));
   const waitTicks = others.length > 0 ? state.config.electionTicks : soleVoterWaitTicks(state);
-  reached(
-    "recovery/check-ended-without-all-voters",
-    !haveAll && !procedure.hasLeaderAnswered && procedure.ticks >= waitTicks,
-  );
-  if (haveAll || procedure.hasLeaderAnswered || procedure.ticks >= waitTicks) finishChecking(state, procedure);
+  reached("recovery/check-ended-without-all-voters", !haveAll && procedure.ticks >= waitTicks);
+  if (haveAll || procedure.ticks >= waitTicks) finishChecking(state, procedure);
 }
 
 /** No answer has revealed a loss. That does not end a doubt: the members that knew of the loss may be down or restarted. */

@@ -36,7 +36,6 @@ export interface MemberState {
   readonly messagesAfterPersist: RaftMessage[];
   becomeFollower(term: Term, leaderId: MemberId | undefined): void;
   dropVoteBefore(id: MemberId, incarnation: number): void;
-  resetElectionTimer(): void;
   rejectOldLeader(to: MemberId): void;
   sendOnTerm(message: ImmediateMessage): void;
 }
@@ -73,7 +72,7 @@ export interface RecoveryState {
   laterIncarnation: number;
   /** Evidence that this member's history is not that of its cluster. The member must stop. */
   divergence: Divergence | undefined;
-  rival: Rival | undefined;
+  rivals: Rivals | undefined;
   /** Whether this member may have committed entries alone that its cluster does not have. */
   readonly mayHaveOwnHistory: boolean;
   /** Whether a client may have been told that this entry took effect. */
@@ -115,7 +114,6 @@ export class RecoveryProcedure {
   readonly asked = new Set<MemberId>();
   /** The newest configuration in an answer. Used if it is newer than this member's own. */
   applied: AppliedConfiguration | undefined;
-  hasLeaderAnswered = false;
   stateLoss: StateLoss | undefined;
   doubt: Doubt | undefined;
   /** Highest term in any answer. */
@@ -178,14 +176,14 @@ export type Fork =
   /** That term has had another leader there. */
   | { readonly type: "twoLeaders"; readonly from: MemberId; readonly term: Term };
 
-/** The member of another history that was heard last. See forks.ts. */
-export interface Rival {
-  readonly fork: Fork;
+/** The members of other histories that were heard lately. See forks.ts. */
+export interface Rivals {
+  /** The last evidence, of a leader if there is one. */
+  fork: Fork;
+  hasLeader: boolean;
+  /** The voters among them. */
+  readonly ids: Set<MemberId>;
   silentTicks: number;
-  /** It has sent a leader's message since the last tick. */
-  hasLed: boolean;
-  /** Ticks with such a message, since this member last had a leader of its own. */
-  ledTicks: number;
 }
 
 /** Evidence that this member may have acknowledged writes that its cluster lacks. */

@@ -11,7 +11,7 @@ import type { Append, CandidateLog, Entry, HelloReply, RaftMessage, Registration
 import type { RecoveryView } from "../ready.ts";
 import { isOnlyInDoubt } from "./doubt.ts";
 import { addRegistrations, handleHello, handleRegister, recordTerm } from "./evidence.ts";
-import { answersFromOtherHistory, campaignsInOtherHistory, leadsOtherHistory, tickRival } from "./forks.ts";
+import { answersFromOtherHistory, campaignsInOtherHistory, leadsOtherHistory, tickRivals } from "./forks.ts";
 import { Holders, lacksCommitted } from "./holders.ts";
 import { checkOwnIncarnation } from "./incarnations.ts";
 import {
@@ -38,7 +38,7 @@ import {
   type RecoveryStart,
   type RecoveryState,
   type RecoveryStatus,
-  type Rival,
+  type Rivals,
 } from "./recovery-state.ts";
 import { handleSoleVoterReply, queryAsSoleVoter, stepAsSoleVoter } from "./sole-voter.ts";
 
@@ -71,7 +71,7 @@ export class Recovery implements RecoveryState {
   laterIncarnation = 0;
   /** Evidence that this member's history is not that of its cluster. The member must stop. */
   divergence: Divergence | undefined;
-  rival: Rival | undefined;
+  rivals: Rivals | undefined;
   /** Present from the start until this member has caught up with a leader. */
   private holders: Holders | undefined;
   readonly hasServed: (id: MemberId) => boolean;
@@ -113,9 +113,9 @@ export class Recovery implements RecoveryState {
   }
 
   get obstacle(): Obstacle | undefined {
-    const { state, holders, rival } = this;
+    const { state, holders, rivals } = this;
     if (state.leaderId !== undefined) return undefined;
-    if (rival !== undefined) return rival.fork;
+    if (rivals !== undefined) return rivals.fork;
     const isLate = holders !== undefined && holders.leaderlessTicks > holderTimeouts * state.config.electionTicks;
     const from = isLate ? holders.objectorTo(state.log) : undefined;
     return from === undefined ? undefined : { type: "holder", from };
@@ -125,18 +125,18 @@ export class Recovery implements RecoveryState {
   tick(): void {
     const { state } = this;
     if (this.procedure !== undefined) tickRecovery(state, this.procedure);
-    tickRival(state);
+    tickRivals(state);
     if (state.leadership !== undefined) this.holders = undefined;
     this.holders?.tick(state.leaderId !== undefined);
-    if (this.holders !== undefined && state.leaderId === undefined) this.askHolders(this.holders);
+    if (state.leaderId === undefined && (this.holders !== undefined || this.rivals !== undefined)) this.askVoters();
   }
 
   /** The procedure asks the voters that have not answered. Afterwards, any voter may still start with a longer log. */
-  private askHolders(holders: Holders): void {
-    const { state, procedure } = this;
+  private askVoters(): void {
+    const { state, procedure, holders } = this;
     const { id: from, term, incarnation } = state;
     for (const to of state.cluster.voterIds) {
-      const isDue = procedure === undefined || (holders.isAheadOf(to, state.log) && !procedure.asked.has(to));
+      const isDue = procedure === undefined || (holders?.isAheadOf(to, state.log) === true && !procedure.asked.has(to));
       if (to !== from && isDue) state.sendOnTerm({ type: "hello", from, to, term, incarnation });
     }
   }

@@ -1,21 +1,24 @@
 /*
- * The final check of a run that has reached a limit of recovery. Such a cluster may be blocked. If it works, each member
- * of another history must have stopped.
+ * The final check of a run that has reached a limit of recovery. If the cluster works, each member of another history must
+ * have stopped. It must work if nothing was lost in the end.
  */
 
-import { fail } from "../failure.ts";
-import { isListed, isSoleVoter } from "../member/configuration.ts";
+import { RuleError } from "../../steps/small-scope.ts";
+import { Blocked, fail } from "../failure.ts";
+import { isListed } from "../member/configuration.ts";
 import type { Member } from "../member/member.ts";
 import { isOneHistory } from "../rules/ledger.ts";
+import { UndetectedLoss } from "../rules/limits.ts";
 import type { RaftCluster } from "../world/cluster.ts";
 import { runRounds, settle } from "../world/rounds.ts";
 
 /** In election timeouts: how long the check runs at most, and how long a leader must work. */
-const timeoutsMax = 30;
+const timeoutsMax = 100;
 const workingTimeouts = 6;
 
 export function checkOneHistory(cluster: RaftCluster): void {
-  const { members, config } = cluster;
+  const { members, config, history } = cluster;
+  let hasWorked = false;
   let working = { leader: cluster.leader, rounds: 0 };
   for (let round = 0; round < timeoutsMax * config.electionTicks; round++) {
     for (const member of members) if (!member.hasDiverged) cluster.start(member);
@@ -27,12 +30,18 @@ export function checkOneHistory(cluster: RaftCluster): void {
     }
     settle(cluster);
     const leader = members.find(({ isLeader, state, slot }) => isLeader && state !== before[slot]);
+    hasWorked ||= leader !== undefined;
     working = { leader, rounds: leader === working.leader ? working.rounds + 1 : 0 };
     if (leader !== undefined && working.rounds > workingTimeouts * config.electionTicks) {
       checkFollowers(members, leader);
       return;
     }
   }
+  if (!(history.limit instanceof UndetectedLoss) || history.ledger.hasLostWrite) return;
+  const isWhole = members.slice(0, cluster.setup.voters).every(({ raft }) => raft?.recoveryStatus === "normal");
+  if (isWhole && !cluster.hasChangeRequests && !hasWorked)
+    throw new RuleError("no-progress", "no leader commits a write after a loss of state that has cost no write");
+  if (!hasWorked) history.limit = new Blocked("no leader works after a loss of state that no member has noticed");
 }
 
 function checkFollowers(members: readonly Member[], leader: Member): void {
@@ -41,7 +50,9 @@ function checkFollowers(members: readonly Member[], leader: Member): void {
     const { raft, state } = member;
     // A leader without check-quorum never notices that it has lost its majority. Sole voters have rules of their own.
     if (raft === undefined || member.isLeader || raft.recoveryStatus !== "normal") continue;
-    if ([configuration, state.configuration].some((each) => each.voters.some((id) => isSoleVoter(each, id)))) continue;
+    // A member stops only for a majority of the voters that it knows.
+    if (state.configuration.voters.join() !== configuration.voters.join() || configuration.voters.length === 1)
+      continue;
     if (isListed(configuration, member.id) && !isOneHistory(state, leader.state))
       fail("two-histories", member, `keeps running, although ${leader.name} leads another history`);
   }

@@ -210,7 +210,6 @@ export class RecoveryRules {
     if (!halvesWith(configuration, member.id).every((half) => hasMajority(half, hasAnswered))) {
       fail("check-ended-early", member, "trusts its disk before a quorum has answered");
     }
-    if (this.#helloReplies.some(({ leads, applied }) => leads && isListed(applied.configuration, member.id))) return;
     if (isSoleVoter(configuration, member.id)) {
       if (this.#ticks * config.tickMs < reconnectMs)
         fail("check-ended-early", member, "is the sole voter, and trusts its disk before other members can connect");

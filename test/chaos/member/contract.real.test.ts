@@ -46,7 +46,7 @@ class RealLogDisk implements LogDiskSubject {
   readonly #directory = temporary();
   readonly #recordPath = `${this.#directory}.durable`;
   readonly #random: Random;
-  #record = new DurableRecord(this.#recordPath, { member: "1/1", incarnation: 1 });
+  #record = new DurableRecord(this.#recordPath, { directoryId: "id", incarnation: 1 });
   #disk: LogDisk;
   #lastWriteId = 0;
 
@@ -57,7 +57,7 @@ class RealLogDisk implements LogDiskSubject {
 
   /** Opens the disk like a starting member: everything found is made durable first. */
   #open(): LogDisk {
-    this.#record = new DurableRecord(this.#recordPath, { member: "1/1", incarnation: 1 });
+    this.#record = new DurableRecord(this.#recordPath, { directoryId: "id", incarnation: 1 });
     this.#record.note(endOfLog(readSegments(this.#directory)));
     return new LogDisk({
       directory: this.#directory,

@@ -142,14 +142,19 @@ export class Machine {
     );
     await this.kill();
     writeFileSync(path, JSON.stringify({ ...JSON.parse(readFileSync(path, "utf8")), boot: "another" }));
-    removeWitness(this.data);
+    this.#removeWitness();
+  }
+
+  #removeWitness(): void {
+    const { directoryId } = JSON.parse(readFileSync(join(this.data, "member", "identity.json"), "utf8"));
+    removeWitness(directoryId);
   }
 
   /** Restores the copy as a rollback of the whole volume does, which keeps the identities of all files. */
   async rollBack({ isRebooted }: { readonly isRebooted: boolean }): Promise<void> {
     this.restore();
     await disguiseAsOriginal(join(this.data, "member", "wal"));
-    if (isRebooted) removeWitness(this.data);
+    if (isRebooted) this.#removeWitness();
   }
 }
 
