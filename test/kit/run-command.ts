@@ -10,7 +10,7 @@ type Command = (argv: readonly string[]) => Promise<number>;
 export const run = (words: readonly string[]): Promise<number> => runAmong({ ...simulator, ...results }, words);
 
 export function runAmong(
-  { loadWorker: _, ...commands }: typeof simulator,
+  { loadWorker: _, maskTerminal: __, ...commands }: typeof simulator,
   [name = "", ...argv]: readonly string[],
 ): Promise<number> {
   const command = new Map<string, Command>(Object.entries(commands)).get(name);
