@@ -7,7 +7,8 @@
  * 4. If the evidence leaves open whether a fault has caused the failure, that is a doubt.
  * 5. Each other failure is a violation.
  *
- * Words choose only between a doubt and a violation. Apart from the declaration, they never make a command interrupted.
+ * Words alone never make a command interrupted, apart from the declaration. After a disk error, its name tells a rollback
+ * from a look at the data, because both read a file.
  */
 
 import { type MadeFault, periodsOf } from "../../drive/excuses/evidence.ts";
@@ -20,6 +21,7 @@ import { testMachine } from "../folder.ts";
 import { hasAnswer, type Request, type Requests } from "../requests/requests.ts";
 import { longOutagesAt } from "./long-outages.ts";
 import { shortOutageMs } from "./outages.ts";
+import type { Conduct } from "./port.ts";
 
 /** All that is known about one failure. */
 export interface FailedCommand extends Failure {
@@ -37,8 +39,8 @@ export interface FailedCommand extends Failure {
   readonly recoveryMs: number;
   /** Absent in a drill, which sees no calls. */
   readonly requests?: Omit<Requests, "follow"> | undefined;
-  /** "last": its own call has failed. "earlier": it has gone on to look at its data. "other": only its machine's has. */
-  readonly diskError?: "last" | "earlier" | "other" | undefined;
+  /** "other": a call of its machine has failed, but none of its own. */
+  readonly diskError?: Conduct["diskError"] | "other";
 }
 
 /** `by` is the name under which results count the interruption. `reason` ends with the remedy. */
@@ -83,9 +85,16 @@ export function rulingOnCommand(command: FailedCommand): Ruling {
       type: "doubt",
       reason: "it has reported a broken assertion before this error; let it exit at that assertion",
     };
-  // A program that has ignored the error can find the loss in its memory, or in a file that it has kept open.
-  if (by === "disk error" && mayAccuse && reportsWrongData(message) && !diskWords.test(message))
-    return { type: "doubt", reason: `it reports wrong data, and not the disk error that it has met; ${remedy}` };
+  if (by === "disk error" && !diskWords.test(message)) {
+    // A program that has ignored the error can find the loss in a file that it has kept open, or in its memory.
+    if (diskError === "reread")
+      return {
+        type: "doubt",
+        reason: `it has read a file after a disk error, and does not name that error; ${remedy}`,
+      };
+    if (mayAccuse && reportsWrongData(message))
+      return { type: "doubt", reason: `it reports wrong data, and not the disk error that it has met; ${remedy}` };
+  }
   if (by !== undefined) return { type: "interrupted", by };
   if (hasGaveUpCode(status) && calmMsOf(command) <= faultReachMs)
     return { type: "doubt", reason: "it gave up after the recovery; if the services need longer, raise startMs" };
@@ -103,7 +112,7 @@ function interruptionOf(command: FailedCommand): string | undefined {
   const last = test === "earlier" ? undefined : requests?.last;
   const isDeclared = hasGaveUpCode(status) || /\bgave up\b/i.test(message);
   if (isDeclared && (diskError || isDisturbed(command, { fromMs: last?.fromMs ?? atMs, toMs: atMs }))) return "gave up";
-  if (diskError === "last") return "disk error";
+  if (diskError === "last" || diskError === "reread") return "disk error";
   if (last === undefined || hasAnswer(last)) return undefined;
   // No fault explains a silence that outlasts the recovery.
   if (!isDisturbed(command, last.outcome === "unanswered" ? { ...last, fromMs: last.toMs } : last)) return undefined;

@@ -38,7 +38,7 @@ export function judgeEarlyReports(
   const usual = new Set(usualLines.map((line) => identityOf(line.trim())));
   const unusual = reports.filter(({ line }) => !usual.has(identityOf(line)));
   const reason =
-    'it has printed this before a request failed, and never without faults; let it exit with 75 when it gives up, and print "assertion failed" for wrong data';
+    'it prints this line only in runs with faults, and before any request has failed, so the line may report wrong data; let it exit with 75 when it gives up, and print "assertion failed" for wrong data';
   return {
     violation: unusual.find(({ violation }) => violation)?.violation,
     doubts: unusual.flatMap(({ command, line, violation }) =>

@@ -28,8 +28,11 @@ export interface Conduct {
   readonly requests: Requests;
   /** It has not tried to change the disk. */
   hasOnlyRead: boolean;
-  /** One of its calls has failed with EIO or ENOSPC. "earlier": it has gone on with its work since. */
-  diskError?: "last" | "earlier";
+  /**
+   * One of its calls has failed with EIO or ENOSPC. "earlier": it has gone on with its work since. "reread": it has only
+   * read a file that was open already, which a rollback does too.
+   */
+  diskError?: "last" | "reread" | "earlier";
   /** Sentences about the calls that the world has refused its machine. */
   readonly refusals?: readonly string[];
 }

@@ -199,6 +199,16 @@ describe("a driver fails", () => {
     expect(["the value is lost", "assertion failed"].map(verdictWith)).toEqual(["unknown with a doubt", "violated"]);
   });
 
+  test("and holds after a read that follows its disk error only if it names that error or gives up", () => {
+    const situation: Situation = { events: [], isAlone: true, diskError: "reread" };
+    const open = ["", "expected balance 7, got 0", "the payment is lost"].map((it) => verdictOf(situation, it));
+    expect(open).toEqual(Array(3).fill("unknown with a doubt"));
+    expect([verdictOf(situation, "disk I/O error"), ...verdictsOf(situation, { code: 75 })]).toEqual([
+      "holds",
+      "holds",
+    ]);
+  });
+
   test("and a clean-up does not hide its assertion", () => {
     expect(verdictOf({ events: lost }, "assertion failed: 2 orders\ncleaning up")).toBe("unknown with a doubt");
   });

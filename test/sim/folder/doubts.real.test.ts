@@ -22,6 +22,8 @@ const lack = whyNotNative();
 describe.skipIf(lack)(`a driver with a disk error${lack ? ` (${lack})` : ""}`, () => {
   test.each([
     ["rolls back", "read x <&3; echo a 1<>f", "holds"],
+    ["looks at a file that it has kept open", "read x <&3; echo expected b, got $x", "unknown"],
+    ["does that, and then cannot clean up", "read x <&3; echo got $x; echo b 2>/dev/null >>f", "unknown"],
     ["looks at its data", "read x <f; echo No space left on device", "unknown"],
     ["reports wrong data, and then cannot clean up", "read x <f; echo no; echo b 2>/dev/null >>f", "unknown"],
     ["finds wrong data after a retry", "echo b >>f; read x <&3; echo 2 instead of 1", "violated"],

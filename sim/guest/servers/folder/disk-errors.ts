@@ -26,6 +26,7 @@ export class DiskErrors {
     const aftermath = this.#aftermaths.get(conduct);
     if (aftermath === undefined) return;
     if (aftermath.isRetried || aftermath.opened.has(file)) conduct.diskError = "earlier";
+    else if (conduct.diskError === "last") conduct.diskError = "reread";
     aftermath.failed = undefined;
   }
 
