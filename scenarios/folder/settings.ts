@@ -17,6 +17,8 @@ export interface FolderSettings {
   readonly isSuite?: true;
   /** A regular expression for the errors with which an interrupted test of a suite may fail. Absent: see suite/errors.ts. */
   readonly allowError?: string | undefined;
+  /** A regular expression for the errors that are no doubt. See allowed-errors.ts. */
+  readonly excuseError?: string | undefined;
   /** The services whose disks get faults. Absent: all. */
   readonly disks?: readonly string[];
   /** Whether each final check gets its own copy of the files. Absent: the runs without faults decide. */
@@ -48,6 +50,7 @@ export const settingNames = [
   "except",
   "disks",
   "allowError",
+  "excuseError",
   ...Object.keys(choices),
   "commandMs",
   "startMs",
@@ -89,9 +92,11 @@ export function readSettings(
     if (!/^[1-9]\d*$/.test(text) || Number(text) > limitMsMax)
       return { problem: `${name}=${text} is no time; give milliseconds from 1 to ${limitMsMax}` };
   }
-  const { date, allowError } = given;
-  const ofPattern = allowError && problemOfErrorPattern(allowError);
-  if (ofPattern) return { problem: `allowError=${allowError} ${ofPattern}` };
+  const { date, allowError, excuseError } = given;
+  for (const [name, pattern] of Object.entries({ allowError, excuseError })) {
+    const ofPattern = pattern && problemOfErrorPattern(pattern);
+    if (ofPattern) return { problem: `${name}=${pattern} ${ofPattern}` };
+  }
   const dateMs = date === undefined ? undefined : dateMsOf(date);
   if (date !== undefined && dateMs === undefined)
     return {
@@ -127,6 +132,7 @@ export function readSettings(
     ...stated,
     ...(driver && { isSuite: true }),
     ...(allowError && { allowError }),
+    ...(excuseError && { excuseError }),
     ...(disks && { disks }),
     ...(given["checks"] && { checks: given["checks"] }),
     ...(given["localhost"] === "shared" && { sharesLocalhost: true }),
@@ -139,7 +145,7 @@ export function readSettings(
   };
 }
 
-/** Says why a value of `allowError` cannot be used, with the remedy. */
+/** Says why a value of `allowError` or `excuseError` cannot be used, with the remedy. */
 export function problemOfErrorPattern(pattern: string): string | undefined {
   try {
     return new RegExp(pattern).test("")

@@ -163,6 +163,7 @@ export class FolderRun implements OwnLoad {
     if (this.#hasControls)
       this.course = {
         allowError: this.#folder.allowError,
+        excuseError: this.#folder.excuseError,
         clients: clientsOf(this.#folder),
         fromMs,
         toMs: this.#world.nowMs(),

@@ -16,7 +16,7 @@ export interface LongOutage {
 }
 
 /** What a control run repeats. */
-export interface Course extends Pick<FolderSettings, "allowError"> {
+export interface Course extends Pick<FolderSettings, "allowError" | "excuseError"> {
   /** The phase of the drivers, with the waits after its faults. */
   readonly fromMs: number;
   readonly toMs: number;

@@ -2,17 +2,17 @@
  * What the error of a failed test says. Only the setting `allowError` lets it cause a finding by itself.
  */
 
-import { shellWord } from "../../../core/text.ts";
 import { claimOf } from "../../drive/excuses/words.ts";
 import { type ExcusedFailure, testNameText, withoutIds } from "../../findings/excused-failures.ts";
 import { doubtOf, type Untested } from "../../findings/untested.ts";
+import { allowedErrorsOf } from "../allowed-errors.ts";
 import type { LoggedRequest } from "../requests/requests.ts";
 import { brokenAssertion } from "../run/contract.ts";
 import type { FailedTest, SuitePass } from "../run/suite-pass.ts";
 import { noMessage } from "../run/test-errors.ts";
 import { outcomeText } from "./evidence.ts";
 
-type TestOutput = Pick<FailedTest, "error" | "messages" | "lastLines">;
+export type TestOutput = Pick<FailedTest, "error" | "messages" | "lastLines">;
 
 const errorLengthMax = 300;
 const patternLengthMax = 60;
@@ -69,14 +69,18 @@ export function reportsBroken(
 }
 
 /** For an interrupted test whose error is not that of its request. */
-export function doubtOfError(failed: FailedTest): Untested {
+export function doubtOfTest(failed: FailedTest): Untested {
   const error = withoutIds(firstErrorOf(failed)).slice(0, errorLengthMax);
-  const parts = error.slice(0, patternLengthMax).split("…");
-  const pattern = parts.map((part) => part.replace(/[$()*+.?[\\\]^{|}]/g, "\\$&")).join(".+");
   return doubtOf(
     `${isAssertion(error) ? testNameText(failed.title) : "a test"} fails after a broken request: ${error}`,
-    `that may be an honest error or a wrong answer; name all honest errors, also those in the lines "excused", as in --allow-error ${shellWord(pattern)}`,
+    `that is a bug if your code has turned the failed request into a wrong answer; ${lineForHonest(failed)}`,
   );
+}
+
+/** The declaration that settles a doubt about this test, and changes the ruling on no other error. */
+export function lineForHonest(failed: FailedTest): string {
+  const words = withoutIds(firstErrorOf(failed)).slice(0, patternLengthMax).trim();
+  return `only if this error reports that failure, ${allowedErrorsOf({ isSuite: true }).lineFor(words)}`;
 }
 
 /** In Go and in scripts, an assertion is a sentence of the test's author, which names no exception. */

@@ -77,7 +77,7 @@ const remedies = {
     "a service gave a wrong answer or lost work; if it cannot do its work, it must answer with a status of 500 or more",
   repeated: "If a service has repeated the request whose reply was lost, make that request idempotent",
   retried:
-    "the first attempt may have taken effect too; make that request idempotent, or do not repeat it; if the test has repeated it after an honest error, name that error with --allow-error",
+    "the first attempt may have taken effect too; make that request idempotent, or do not repeat it; if the test has repeated it after an honest error, name that error with --excuse-error",
   restarted:
     "the restart may have lost data, so let the service store each write, as Redis does with --appendonly yes; if it does, look for a write that the retry has repeated",
   logged: "if that is the text of a t.Log, run the tests with -v, so that Faultline learns their logs",

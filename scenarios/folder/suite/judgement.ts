@@ -2,7 +2,7 @@
  * Judges a test suite by what it has received. A suite expects success, so it may fail when a fault has broken one of its
  * requests, or when a service has answered with a status of 500 or more. A successful retry takes that excuse away. The
  * error of such a test must be one that the setting `allowError` declares. Without that setting it must be the error of the
- * request, or else it is a doubt.
+ * request, or else it is a doubt. An error that the setting `excuseError` declares is honest under both rules.
  *
  * Each other failure is a finding, unless a control run shows that a correct application causes it too:
  *
@@ -17,6 +17,7 @@ import { doubtOf, type Untested } from "../../findings/untested.ts";
 import { identityOf } from "../../log/identity.ts";
 import type { PlannedCommands } from "../../plan/folder-plan.ts";
 import type { Plan } from "../../plan/plan.ts";
+import { allowedErrorsOf } from "../allowed-errors.ts";
 import { hasAnswer, type LoggedRequest } from "../requests/requests.ts";
 import type { Course } from "../run/long-outages.ts";
 import { type FailedTest, repetitionDelayMs, type SuitePass } from "../run/suite-pass.ts";
@@ -24,11 +25,13 @@ import { withoutFaults } from "../search/controls.ts";
 import { commandsIn, withCommands } from "../search/plans.ts";
 import {
   assertsWrongValue,
-  doubtOfError,
+  doubtOfTest,
   excusedFailureOf,
   firstErrorOf,
   hasOnlyErrors,
+  lineForHonest,
   reportsBroken,
+  type TestOutput,
   withoutLogs,
 } from "./errors.ts";
 import {
@@ -123,16 +126,19 @@ export function* judgeSuite(plan: Plan, course: Course, passes: readonly SuitePa
       for (const test of withoutLogs(shown.failedTests, twinOf(pass, usual)))
         excused.push(excusedFailureOf(test, excuse, broken));
     }
-    doubts.push(...unexplained.map(doubtOfError));
+    doubts.push(...unexplained.map(doubtOfTest));
     const { failure } = shown;
     if (excuse !== undefined || failure === undefined) continue;
     if (phase !== "drivers" || isDisallowed || !trial.hasHiddenAnswer(pass)) {
       const run = { plan, faultMs: course.faultMs, passes, calm: twinOf(pass, usual), isDisallowed };
       return { ...ruling(), violation: described(failure, shown, run), pass };
     }
-    const reason =
-      "TLS or HTTP/2 hides whether a service has answered with an error; let the tests use plain HTTP/1, or name the honest errors with --allow-error";
-    doubts.push(doubtOf(failure.complaint ?? pass.name, reason));
+    const why = "TLS or HTTP/2 hides whether a request has failed; let the tests use plain HTTP/1, or";
+    for (const test of withoutLogs(shown.failedTests, twinOf(pass, usual)))
+      if (trial.isDeclared(test)) {
+        excuses.set(phase, interruptions.refused);
+        excused.push(excusedFailureOf(test, interruptions.refused, undefined));
+      } else doubts.push(doubtOf(test.violation.complaint ?? pass.name, `${why}, ${lineForHonest(test)}`));
   }
   return ruling();
 }
@@ -190,10 +196,24 @@ class Trial {
     const failed = withoutLogs(pass.failedTests, twinOf(pass, this.#usual));
     const unexplained: FailedTest[] = [];
     for (const test of failed)
-      if (!reportsBroken(test, broken, this.#usual) && !(yield* this.#expiresIn(withFailed(pass, [test]))))
-        unexplained.push(test);
+      if (!this.#isHonest(test, broken) && !(yield* this.#expiresIn(withFailed(pass, [test])))) unexplained.push(test);
     const explained = failed.filter((it) => !unexplained.includes(it));
     return { excuse, shown: withFailed(pass, explained), broken: broken[0], unexplained };
+  }
+
+  /** Whether the setting `excuseError` matches its error. */
+  isDeclared(test: TestOutput): boolean {
+    return allowedErrorsOf(this.#course).allows(firstErrorOf(test));
+  }
+
+  #isHonest(test: TestOutput, broken: readonly LoggedRequest[]): boolean {
+    return this.isDeclared(test) || reportsBroken(test, broken, this.#usual);
+  }
+
+  /** Matches each error without the setting `allowError`. */
+  get #allowed(): RegExp {
+    const { allowError = "", excuseError } = this.#course;
+    return new RegExp(excuseError === undefined ? allowError : `${allowError}|${excuseError}`);
   }
 
   /** Tests can also miss the service of their container at a Unix socket or among the processes, where no request shows it. */
@@ -204,7 +224,7 @@ class Trial {
 
   /** Empty without the setting `allowError`. */
   #disallowedIn(pass: SuitePass): FailedTest[] {
-    const allowed = new RegExp(this.#course.allowError ?? "");
+    const allowed = this.#allowed;
     return withoutLogs(pass.failedTests, twinOf(pass, this.#usual)).filter((it) => !allowed.test(firstErrorOf(it)));
   }
 
@@ -219,7 +239,7 @@ class Trial {
     const { allowError } = this.#course;
     const failed = withoutLogs(pass.failedTests, twinOf(pass, this.#usual));
     // An honest error has reached the test, so a repetition is the test's own, as in a clean-up.
-    if (allowError !== undefined && failed.some((it) => hasOnlyErrors(it, new RegExp(allowError)))) return pass;
+    if (allowError !== undefined && failed.some((it) => hasOnlyErrors(it, this.#allowed))) return pass;
     const usual = { first: this.#usualOf(pass), second: twinOf(pass, this.#usual, "recovery")?.requests ?? [] };
     const broken = this.brokenIn(pass);
     // A test that prints its state and cleans up after an error sends what a client sends that pings and retries.
@@ -227,7 +247,7 @@ class Trial {
     const requests = withoutRetries(pass.requests, broken, { ...usual, mayAddRequests });
     const blamesRetry = (it: FailedTest): boolean =>
       (it.messages?.map(({ text }) => text) ?? [it.error]).some(
-        (error) => !reportsBroken({ error }, broken, this.#usual) && quotesAnswerOfRetry(error, requests, usual.first),
+        (error) => !this.#isHonest({ error }, broken) && quotesAnswerOfRetry(error, requests, usual.first),
       );
     return allowError !== undefined || failed.some(blamesRetry) ? { ...pass, requests } : pass;
   }

@@ -27,6 +27,7 @@ export interface SuiteFlags {
   readonly except?: readonly string[];
   readonly set?: readonly string[];
   readonly allowError?: readonly string[];
+  readonly excuseError?: readonly string[];
   readonly check?: string;
   readonly commandS: number;
 }
@@ -37,11 +38,12 @@ const joined = (lists: readonly string[]): string => lists.flatMap((list) => lis
 
 /** @param words the command @throws UsageError */
 export function generateSuiteFolder(words: readonly string[], flags: SuiteFlags): GeneratedFolder {
-  const { file = [], disks = ["none"], except = [], set = [], allowError = [], commandS } = flags;
-  for (const pattern of allowError) {
-    const problem = problemOfErrorPattern(pattern);
-    if (problem !== undefined) throw new UsageError(`--allow-error '${pattern}' ${problem}`);
-  }
+  const { file = [], disks = ["none"], except = [], set = [], allowError = [], excuseError = [], commandS } = flags;
+  for (const [flag, patterns] of Object.entries({ "--allow-error": allowError, "--excuse-error": excuseError }))
+    for (const pattern of patterns) {
+      const problem = problemOfErrorPattern(pattern);
+      if (problem !== undefined) throw new UsageError(`${flag} '${pattern}' ${problem}`);
+    }
   const { program, title, script } = commandOfWords(words, "faultline test -- pytest tests/e2e");
   const container = flags.in ?? flags.as;
   if (/^(?:docker|podman)(?:-compose)?$/.test(basename(program)))
@@ -63,6 +65,7 @@ export function generateSuiteFolder(words: readonly string[], flags: SuiteFlags)
     commandMs: String(commandS * 1_000),
     ...(files.some(isProcfileName) && { localhost: "shared" }),
     ...(allowError.length > 0 && { allowError: allowError.join("|") }),
+    ...(excuseError.length > 0 && { excuseError: excuseError.join("|") }),
     ...given,
   };
   const value: Omit<ProjectSettings, "from"> = {

@@ -32,6 +32,7 @@ export function run(argv: readonly string[]): Promise<number> {
       new Option("--as <service>", "run them instead of the command of a service that only runs tests").conflicts("in"),
     )
     .option("-f, --file <file>", "take the services from this compose file or Procfile; may be repeated", repeated)
+    .option("--excuse-error <regex>", "a matching error is honest, and so is no doubt; may be repeated", repeated)
     .option("--allow-error <regex>", "an interrupted test must fail with a matching error; may be repeated", repeated)
     .option("--disks <services>", "also test the disks of these services, as in api+db or all", repeated)
     .option("--except <faults>", "leave these faults or services out, as in longOutage+mail+redis.kill", repeated)

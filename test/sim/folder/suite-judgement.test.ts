@@ -10,6 +10,7 @@ import { type ConnectionObserver, Requests } from "../../../scenarios/folder/req
 import { failedTestsOf, type SuitePass } from "../../../scenarios/folder/run/suite-pass.ts";
 import { goMessagesIn } from "../../../scenarios/folder/run/test-errors.ts";
 import { commandsIn, withCommands } from "../../../scenarios/folder/search/plans.ts";
+import type { FolderSettings } from "../../../scenarios/folder/settings.ts";
 import { excusedFailureOf } from "../../../scenarios/folder/suite/errors.ts";
 import { brokenAmong } from "../../../scenarios/folder/suite/evidence.ts";
 import { interruptions, lateExcuses } from "../../../scenarios/folder/suite/excuses.ts";
@@ -217,13 +218,22 @@ function passOf(requests: string, output = "", phase: SuitePass["phase"] = "driv
   return { ...pass, requests: logOf(requests), failedTests, failure: failedTests[0]?.violation };
 }
 
+type Patterns = Pick<FolderSettings, "allowError" | "excuseError">;
+
 /** Each control run with the faults has the same passes. */
 function judged(
   passes: readonly SuitePass[],
   withoutFaults: (hold: PlannedCommands["hold"]) => readonly SuitePass[],
-  { plan = lostReply, allowError = "" },
+  { plan = lostReply, ...patterns }: Patterns & { readonly plan?: Plan },
 ) {
-  const course = { fromMs: 0, toMs: 5, faultMs: 0, clients: [], ...(allowError && { allowError }) };
+  const course = {
+    fromMs: 0,
+    toMs: 5,
+    faultMs: 0,
+    clients: [],
+    allowError: patterns.allowError || undefined,
+    excuseError: patterns.excuseError,
+  };
   const judge = judgeSuite(plan, course, passes);
   let step = judge.next();
   while (!step.done) {
@@ -234,9 +244,17 @@ function judged(
 }
 
 /** The suite passes in each control run without faults. */
-function rulingOf(output: string, { usual = "get=5", got = "get=reset", plan = lostReply, allowError = "", log = "" }) {
+function rulingOf(
+  output: string,
+  {
+    usual = "get=5",
+    got = "get=reset",
+    log = "",
+    ...run
+  }: Parameters<typeof judged>[2] & { usual?: string; got?: string; log?: string },
+) {
   const logSources = goMessagesIn([log]).map(({ source }) => source);
-  return judged([passOf(got, output)], () => [{ ...passOf(usual), logSources }], { plan, allowError });
+  return judged([passOf(got, output)], () => [{ ...passOf(usual), logSources }], run);
 }
 
 test("a wrong answer after a lost reply may come from a retry between two services", () => {
@@ -303,11 +321,35 @@ test.each([
   expect(verdictOf(error, { usual: got.replace(/=.*/, "=200"), got })).toBe(verdict);
 });
 
-test("the pattern in a doubt allows that error with other ids, and no other status", () => {
-  const reason = rulingOf("assert get(user81f3) + 503 == 200", {}).doubts[0]?.reason ?? "";
-  const allowError = /--allow-error '(.*)'$/.exec(reason)?.[1] ?? expect.unreachable(reason);
-  const verdicts = [503, 404].map((status) => verdictOf(`assert get(user77aa) + ${status} == 200`, { allowError }));
-  expect(verdicts).toEqual(["holds", "violated"]);
+function patternFor(...given: Parameters<typeof rulingOf>): string {
+  const reason = rulingOf(...given).doubts[0]?.reason ?? "";
+  return /--excuse-error '([^']*)'/.exec(reason)?.[1] ?? expect.unreachable(reason);
+}
+
+test("the pattern in a doubt excuses that error with other ids, and no other status", () => {
+  const excuseError = patternFor("assert get(user81f3) + 503 == 200", {});
+  const verdicts = [503, 404].map((status) => verdictOf(`assert get(user77aa) + ${status} == 200`, { excuseError }));
+  expect(verdicts).toEqual(["holds", "unknown"]);
+});
+
+test.each([
+  "lib.StoreError: the store sent no reply",
+  "StoreError: can't read [a|b], 💥 \\ $x",
+  "StoreError: 存储没有回答",
+])("the line of the doubt about %j settles it, and changes the ruling on no other error", (error) => {
+  const excuseError = patternFor(error, {});
+  const others = ["ConnectionResetError: Connection reset by peer", "StoreError: another reason"];
+  expect([error, ...others].map((it) => verdictOf(it, { excuseError }))).toEqual(["holds", "holds", "unknown"]);
+  const strict = { excuseError, allowError: "ConnectionReset" };
+  expect([error, ...others].map((it) => verdictOf(it, strict))).toEqual(["holds", "holds", "violated"]);
+  expect(verdictOf(error, { excuseError, got: "get=7" })).toBe("violated");
+});
+
+test("the line of a doubt about an answer inside TLS settles it", () => {
+  const hidden = { usual: "\x16\x03a=\x16\x03b \x17\x03c=\x17\x03d", got: "\x16\x03a=\x16\x03b \x17\x03c=\x17\x03e" };
+  const excuseError = patternFor("assert 503 == 200", hidden);
+  const verdicts = [503, 404].map((status) => verdictOf(`assert ${status} == 200`, { ...hidden, excuseError }));
+  expect(verdicts).toEqual(["holds", "unknown"]);
 });
 
 test.each([

@@ -40,7 +40,7 @@ describe.skipIf(lack)(`faultline test${lack ? ` (${lack})` : ""}`, { timeout: 1_
   test("lists the failures that it cannot judge, and a kept folder judges them with its allowed errors", () => {
     const words = ["--set", "BUG=hides", "--except", "web", "--search-runs", "8", "--", "./tests", "lookup"];
     const listed = inShop(...words);
-    expect(listed).toEqual(ending(1, /^doubt +lookup .*assert no.*--allow-error.*^unknown/ms));
+    expect(listed).toEqual(ending(1, /^doubt +lookup .*assert no.*--excuse-error.*^unknown/ms));
     const plan = /faultline replay (\S+)/.exec(listed.text)?.[1] ?? expect.unreachable(listed.text);
     expect(faultlineIn(temporaryFolder(), ["replay", plan])).toEqual(ending(1, /^doubt +lookup .*assert no/m));
     const [kept, found] = [temporaryFolder(), ending(1, /--allow-error does not match the error: assert no/)];
