@@ -18,6 +18,7 @@ import {
 import { keyOfExcused } from "../../scenarios/findings/excused-failures.ts";
 import { knownCausesOf, testedTooLittle } from "../../scenarios/findings/judgement.ts";
 import { doubtsIn } from "../../scenarios/findings/untested.ts";
+import { commandsCheck } from "../../scenarios/folder/run/command-check.ts";
 import { ranCommands, simulatesOwnCore } from "../../scenarios/history/tested.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import type { RunCause, RunResult } from "../../scenarios/run.ts";
@@ -197,13 +198,14 @@ export class RunList {
 
   /** A user who has accepted a violation need not hear that it is only suspected. */
   #asAccepted(run: Run): Run {
-    if (!run.checks.some(({ suspected }) => suspected)) return run;
-    const checks = run.checks.map((it) => (it.suspected ? resultOf(it.name, it.suspected, 1, "") : it));
+    const suspected = doubtsIn(run).flatMap((it) => it.suspected ?? []);
+    if (suspected.length === 0 || run.verdict === "violated") return run;
+    const checks = run.checks.map((it) => (it.name === commandsCheck ? resultOf(it.name, suspected, 1, "") : it));
     const violated: Run = {
       ...run,
       checks,
       verdict: "violated",
-      untested: run.untested?.filter((it) => !it.isRequired) ?? [],
+      untested: run.untested?.filter((it) => !it.suspected) ?? [],
     };
     return findingsOf(violated).every((it) => this.#excused?.nameOf(it) !== undefined) ? violated : run;
   }

@@ -198,8 +198,6 @@ export interface CheckResult extends Pick<Judgement, "untestedParts"> {
   readonly meant?: { readonly wasSeen: boolean; readonly withinSeeds: number };
   /** For "unknown": the part of `detail` that all runs with this cause share. */
   readonly obstacle?: string | undefined;
-  /** For "unknown": the violations that it can neither prove nor exclude. */
-  readonly suspected?: readonly Violation[];
 }
 
 /** Limits of a check. They count steps and not time, so that a history has the same verdict on every machine. */

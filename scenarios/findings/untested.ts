@@ -2,7 +2,7 @@
  * The list of all that a run has left out. Reports show those entries that account.ts finds to be real gaps.
  */
 import { flagText } from "../check/flags.ts";
-import { type CheckResult, hasEvidence, runCompleteCheck } from "../check/verdict.ts";
+import { type CheckResult, hasEvidence, runCompleteCheck, type Violation } from "../check/verdict.ts";
 import type { HistoryEvent } from "../history/history.ts";
 
 export interface Untested {
@@ -39,6 +39,8 @@ export interface Untested {
   readonly replay?: string | undefined;
   /** For a doubt about one error, until its run has a verdict: the message. */
   readonly error?: string;
+  /** For a doubt about a file: the violation of the check `commands` that it can neither prove nor exclude. */
+  readonly suspected?: Violation;
   /** The service that fails without any fault, if the entry is about one. */
   readonly failingService?: string;
 }

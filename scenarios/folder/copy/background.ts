@@ -25,7 +25,7 @@ export const workOfDaemons = (names: readonly string[]): Untested => ({
 export const comparedBesideDaemons = (names: readonly string[]): Compared => ({
   damages: [],
   untested: [],
-  doubt: `background work (${listOf(names)}) ${stillRuns}, so the new contents of the files are unknown; let the command wait for that work or stop it, or give --check`,
+  obstacle: `background work (${listOf(names)}) ${stillRuns}, so the new contents of the files are unknown; let the command wait for that work or stop it, or give --check`,
 });
 
 /** Returns the names of the processes that have outlasted the wait. */

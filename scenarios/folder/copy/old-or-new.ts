@@ -3,7 +3,7 @@
  * result. entry/manual/crash-and-test.md has their exceptions.
  */
 
-import { counted } from "../../../core/text.ts";
+import { counted, shellWord } from "../../../core/text.ts";
 import type { Violation } from "../../check/verdict.ts";
 import { pageBytes } from "../../disk/pages.ts";
 import { doubtOf, type Untested } from "../../findings/untested.ts";
@@ -29,14 +29,23 @@ export interface Comparison {
 /** A file that breaks a rule. Its identity is its path, or a pattern such as *.js. */
 export type Damage = Required<Pick<Violation, "rule" | "text" | "identity" | "files">> & Pick<Violation, "remedy">;
 
+/** A difference that may or may not be damage. */
+export interface Suspect {
+  readonly damage: Damage;
+  /** As in a doubt. */
+  readonly reason: string;
+  /** The time or a random number may explain it. */
+  readonly varies: boolean;
+}
+
 /** What the rules say about one run. */
 export interface Compared {
   readonly damages: readonly Damage[];
   readonly untested: readonly Untested[];
-  /** Why the rules cannot decide this run. */
-  readonly doubt?: string | undefined;
-  /** The possible damage behind that doubt. */
-  readonly suspected?: readonly Damage[];
+  /** Why the rules have nothing to compare. */
+  readonly obstacle?: string | undefined;
+  /** Absent beside proven damage. */
+  readonly suspects?: readonly Suspect[];
   /** Why a file that is neither old nor new is no damage. */
   readonly excuse?: string;
 }
@@ -55,8 +64,12 @@ const gapReasons = {
     "its result depends on the time or on random numbers, so only a missing part proves damage after a disk error",
 };
 
-const errorPath =
-  "the command has replaced this file safely, but leaves it alone without faults, so its right contents are not known; give --check a command that verifies it, or give it to --ignore";
+const suspectReasons = {
+  errorPath:
+    "the command has replaced this file safely, but leaves it alone without faults, so its right contents are not known",
+  guess: "the output may have taken the place of this file, or this file may only be obsolete",
+  varying: "the result varies from run to run, so these contents may be right too",
+};
 
 const optionalWrite =
   "the command exits with 0, but it may not need this file outside the project; give it to --include or to --ignore";
@@ -107,15 +120,21 @@ export function compareFiles(comparison: Comparison, claimsSuccess: boolean): Co
   const { damages, omitted, needsBackup } = isClean ? differences : apply(new Rules(comparison, "proven"));
   const [gap] = untested;
   const proven = {
-    damages,
+    damages: damages.map(({ damage }) => damage),
     untested,
     ...(needsBackup && { excuse: "only a backup has the contents of a file" }),
-    ...(compared.length === 0 && { doubt: gap ? `the command changes only ${gap.name}: ${gap.reason}` : noChange }),
+    ...(compared.length === 0 && { obstacle: gap ? `the command changes only ${gap.name}: ${gap.reason}` : noChange }),
   };
   if (damages.length > 0) return proven;
   if (differences.damages.length > 0) {
-    const doubt = differences.lost.some((path) => exact.isOfErrorPath(path)) ? errorPath : undecided;
-    return { ...proven, suspected: differences.damages, doubt };
+    const suspects = differences.damages.map(({ path, damage }): Suspect => {
+      const kind = exact.suspicionOf(path);
+      // A test without any compared file has no verdict.
+      const mayIgnore = damage.identity === printable(path) && compared.some((it) => it !== path);
+      const line = `${mayIgnore ? `add --ignore ${shellWord(path)} if this file does not matter, or ` : ""}${givesCheck}`;
+      return { damage, reason: `${suspectReasons[kind]}; ${line}`, varies: kind === "varying" };
+    });
+    return { ...proven, suspects };
   }
   const doubts = omitted
     .slice(0, 1)
@@ -123,9 +142,7 @@ export function compareFiles(comparison: Comparison, claimsSuccess: boolean): Co
   return { ...proven, untested: [...untested, ...doubts] };
 }
 
-/** The reason and the remedy for each difference that may or may not be damage. */
-export const undecided =
-  "Faultline cannot tell whether that is damage, because a result may vary from run to run, or a removed file may be obsolete; give --check a command that verifies your data";
+const givesCheck = "give --check a command that verifies your data";
 
 /** Which damage counts. "exact" adds guessed successors, and all other contents of a file that varies. */
 type Standard = "proven" | "exact";
@@ -168,15 +185,12 @@ function applyRules(rules: Rules, { comparison, compared, results, claimsSuccess
   ].map(({ path, ...found }) => {
     const damage = { ...found, files: [path, ...rules.successorsOf(path)].map(absolutePathOf) };
     const { pattern, count } = groupOf(path);
-    if (count <= namedFilesMax) return { ...damage, identity: printable(path) };
+    if (count <= namedFilesMax) return { path, damage: { ...damage, identity: printable(path) } };
     const identity = printable(pattern);
-    return {
-      ...damage,
-      identity,
-      text: `${damage.text}; it is one of ${count} changed files ${identity === "*" ? "without an extension" : identity}`,
-    };
+    const text = `${damage.text}; it is one of ${count} changed files ${identity === "*" ? "without an extension" : identity}`;
+    return { path, damage: { ...damage, identity, text } };
   });
-  return { damages, lost, omitted, needsBackup: unsaved.length < broken.length };
+  return { damages, omitted, needsBackup: unsaved.length < broken.length };
 }
 
 /**
@@ -277,6 +291,13 @@ class Rules {
     const { old, reference, now, publishedHashOf } = this.#files;
     if (reference.rewritten?.has(path) || !now.get(path)?.sizeBytes) return false;
     return old.get(path)?.hash === reference.files.get(path)?.hash && now.get(path)?.hash === publishedHashOf?.(path);
+  }
+
+  /** Why only the exact standard finds damage in this file. */
+  suspicionOf(path: string): keyof typeof suspectReasons {
+    if (this.isOfErrorPath(path)) return "errorPath";
+    const successor = this.#incompleteSuccessorOf(path);
+    return successor === undefined || this.varies(successor) ? "varying" : "guess";
   }
 
   /** The file must have existed, and must no longer be old. */

@@ -124,6 +124,11 @@ export class CommandCheck {
     return [...tests, ...this.#doubts, ...(this.#compared?.untested ?? [])];
   }
 
+  /** Whether a reference at another time may settle a doubt of this run. */
+  get suspectsVaryingFile(): boolean {
+    return this.#compared?.suspects?.some(({ varies }) => varies) === true;
+  }
+
   get isViolated(): boolean {
     return this.#violations.length > 0;
   }
@@ -153,6 +158,10 @@ export class CommandCheck {
     if (compared.excuse) this.interruptions[compared.excuse] = 1;
     this.noteEvidence();
     for (const damage of compared.damages) this.#add(damage);
+    for (const { damage, reason } of compared.suspects ?? []) {
+      const name = `${damage.identity} may be wrong ${this.#circumstance}`;
+      this.#doubts.push({ ...doubtOf(name, `${damage.text}, but ${reason}`), suspected: this.#violationOf(damage) });
+    }
   }
 
   /** Takes no repairs. */
@@ -274,13 +283,8 @@ export class CommandCheck {
         `the checks pass although all ${this.#folder.copy ? "written " : ""}files were ${destruction}, so they cannot fail; ${remedy}`,
       );
     }
-    const doubt = this.#compared?.doubt;
-    const suspected = this.#compared?.suspected?.map((it) => this.#violationOf(it));
-    if (!this.isViolated && doubt)
-      return {
-        ...unknownResult(commandsCheck, 0, suspected?.[0] ? `${suspected[0].text}; ${doubt}` : doubt),
-        ...(suspected && { suspected }),
-      };
+    const obstacle = this.#compared?.obstacle;
+    if (!this.isViolated && obstacle) return unknownResult(commandsCheck, 0, obstacle);
     const judged = this.#evidence + Number(hasCheckedHistory) + this.#violations.length;
     if (judged > 0)
       return resultOf(commandsCheck, firstOfEachRule(this.#violations), judged, "each check passed after the faults");

@@ -122,7 +122,7 @@ export class FolderRun implements OwnLoad {
   }
 
   /** What the control runs need. */
-  get record(): Pick<CommandCheck, "passes" | "earlyReports" | "usualLines"> {
+  get record(): Pick<CommandCheck, "passes" | "earlyReports" | "usualLines" | "suspectsVaryingFile"> {
     return this.#check;
   }
 

@@ -65,6 +65,13 @@ export class Clock {
     for (const watcher of [...this.jumpWatchers]) watcher();
   }
 
+  /** Sets the wall clock more finely than a jump. No process may run. */
+  shift(byNs: number): void {
+    const byUs = Math.floor(byNs / nsPerUs);
+    this.#offsetUs += byUs;
+    this.#skewNs += byNs - byUs * nsPerUs;
+  }
+
   /** The monotonic clock begins again, and the wall clock goes on. No process may run. */
   beginBoot(random: Random): void {
     const { min, spread } = this.boot.id === undefined ? uptimesUs.first : uptimesUs.later;

@@ -48,10 +48,11 @@ describe.skipIf(lack)(`faultline crash${lack ? ` (${lack})` : ""}`, () => {
   });
 
   test.each([
-    ["|| n=0", 1, /give\s+--check.*^unknown /ms],
+    ["|| n=0", 1, /^doubt +a may be wrong after a disk error.*give\s+--check.*^unknown .*1 doubt/ms],
+    ["|| n=$(cat a) || exit", 0, /^holds/m],
     ["|| exit", 0, /^holds/m],
   ])("a dated file after a failed read with %s", (handling, status, shows) => {
-    const script = `n=$(cat a) ${handling}; echo $(date +%s) $n >t && mv t a`;
+    const script = `n=$(cat a) ${handling}; echo $(date +%s%N) $n >t && mv t a`;
     const flags = ["--except", "kill+powerLoss+fullDisk"];
     const result = crashIn(temporaryFolder({ a: "7\n" }), [...flags, "--", "sh", "-c", script]);
     expect(result).toEqual({ status, text: expect.stringMatching(shows) });

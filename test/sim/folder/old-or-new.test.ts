@@ -49,8 +49,8 @@ const damaged = (...given: Parameters<typeof compared>): string[] =>
   compared(...given).damages.map(({ rule, identity }) => `${rule} ${identity}`);
 
 function verdictOf(...given: Parameters<typeof compared>): string {
-  const { damages, doubt } = compared(...given);
-  return damages.length > 0 ? "violated" : doubt ? "unknown" : "holds";
+  const { damages, suspects } = compared(...given);
+  return damages.length > 0 ? "violated" : suspects ? "unknown" : "holds";
 }
 
 const edit = { old: { a: "old", b: "old" }, wanted: { a: "newer", b: "old" } };
@@ -74,14 +74,25 @@ test("exit code 0 needs the new contents, and a loss is not reported twice", () 
 
 test("without a second result, contents that may vary give no verdict, and an emptied file is damage", () => {
   const stamped = { old: { a: "old" }, wanted: { a: "at 10:00" }, lacksOther: true };
-  const doubt = expect.stringContaining("give --check");
-  expect(compared(stamped, { a: "at 10:11" }, true)).toMatchObject({ damages: [], doubt });
+  const suspects = [{ reason: expect.stringMatching(/^the result varies[^;]*; give --check/) }];
+  expect(compared(stamped, { a: "at 10:11" }, true)).toMatchObject({ damages: [], suspects });
   expect(compared(stamped, stamped.wanted, true)).toEqual({ damages: [], untested: [] });
   expect(damaged(stamped, { a: "" })).toEqual(["file-damaged a"]);
   expect(damaged(stamped, stamped.old, true)).toEqual(["false-success a"]);
   expect(damaged({ ...stamped, lacksOther: false }, { a: "at 10:11" })).toEqual(["file-damaged a"]);
   const deleted = { ...stamped, wanted: {} };
-  expect(compared(deleted, deleted.old, true)).toMatchObject({ damages: [], doubt });
+  expect(compared(deleted, deleted.old, true)).toMatchObject({ damages: [], suspects });
+});
+
+test("a doubt names its own reason, and offers to ignore a file only if another one is left", () => {
+  const reasonOf = (...given: Parameters<typeof compared>) => compared(...given).suspects?.[0]?.reason;
+  const two = {
+    old: { "a b": "old", c: "old" },
+    wanted: { "a b": "at 1", c: "new" },
+    other: { "a b": "at 2", c: "new" },
+  };
+  expect(reasonOf(two, { "a b": "at 3", c: "new" })).toMatch(/^the result varies.*; add --ignore 'a b' /);
+  expect(reasonOf({ old: { a: "aaa" }, wanted: { x: "3a" }, order: ["a", "x"] }, {})).toMatch(/may only be obsolete/);
 });
 
 test("a log must keep its beginning", () => {

@@ -5,6 +5,7 @@
 import { resolve } from "node:path";
 import { budgetNames } from "../../../../scenarios/budget/limits.ts";
 import type { TestFolder } from "../../../../scenarios/folder/folder.ts";
+import { FolderRun } from "../../../../scenarios/folder/run/folder-run.ts";
 import { commandsIn, misfitOf, withCommands } from "../../../../scenarios/folder/search/plans.ts";
 import type { MachineState } from "../../../../scenarios/folder/search/points.ts";
 import { roundsPlanOf, roundsScenarioOf } from "../../../../scenarios/folder/search/rounds.ts";
@@ -25,7 +26,7 @@ import { presentProcessor } from "../store/native-programs.ts";
 import { Remembered } from "../store/remembered.ts";
 import type { GuestSubject } from "../subject.ts";
 import { shellOf } from "./commands.ts";
-import type { CopySource } from "./copy/guest-copy.ts";
+import type { CopyParts, CopySource } from "./copy/guest-copy.ts";
 import { References } from "./copy/references.ts";
 import { loginName } from "./copy/shell.ts";
 import { beginSearch, sourceOf } from "./copy/sources.ts";
@@ -154,14 +155,28 @@ function withCopy<Result>(
   }
   const setUp = { value: copiedStates.get(source), sources: [] };
   const references = new References(plan, folder, source);
-  const copy = references.partsOfRun((baseline, own) =>
-    withWorld(baseline, { folder, shell, setUp, copy: own }, {}, ({ server }) => server.copy?.recorded),
-  );
-  return withWorld(plan, { ...parts, setUp, copy }, options, (world) => {
+  const record = (baseline: Plan, own: CopyParts) =>
+    withWorld(baseline, { folder, shell, setUp, copy: own }, {}, ({ server }) => server.copy?.recorded);
+  const finish = (world: GuestWorld<GuestFolder>): Result => {
     source.used?.requireUnchanged();
     references.keep(world.server.copy?.recorded);
     return look(world);
-  });
+  };
+  const copy = references.partsOfRun(record);
+  const first = withWorld(
+    plan,
+    { ...parts, setUp, copy },
+    options,
+    (world): { seen: Result } | { lastWriteNs: number } => {
+      const { ownLoad, copy: own } = world.server;
+      const mayBeOfTime = own && ownLoad instanceof FolderRun && ownLoad.record.suspectsVaryingFile;
+      return mayBeOfTime ? { lastWriteNs: own.lastWriteNs } : { seen: finish(world) };
+    },
+  );
+  if ("seen" in first) return first.seen;
+  // Only one world exists at a time, so the run is repeated with its new reference.
+  const timed = references.partsAtTimeOf(first.lastWriteNs, copy, record) ?? copy;
+  return withWorld(plan, { ...parts, setUp, copy: timed }, options, finish);
 }
 
 /**

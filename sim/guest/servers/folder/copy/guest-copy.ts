@@ -29,21 +29,29 @@ export interface CopySource extends Territory {
   originalsOf(tree: FileTree): FileTree;
 }
 
+/** A run without faults. */
+export interface Recording extends Reference, Changes {
+  /** As in a {@link GuestCopy}. */
+  readonly lastWriteNs: number;
+}
+
 /** What a run knows about its copy. */
 export interface CopyParts {
   readonly source: CopySource;
   /** Absent: the run is its own reference, or checks take the place of the comparison. */
-  readonly reference?: Reference & Changes;
+  readonly reference?: Recording;
   /** As in a `Comparison`. */
   readonly other?: Changes | undefined;
   /** The wall clock begins this much later. */
-  readonly delayMs?: number;
+  readonly delayNs?: number;
 }
 
 /** Belongs to the machine of the commands. */
 export class GuestCopy {
   /** Defined after the comparison, if the run is its own reference. */
-  recorded: (Reference & Changes) | undefined;
+  recorded: Recording | undefined;
+  /** The wall clock at the last write to a file. */
+  lastWriteNs = 0;
   readonly #parts: CopyParts;
   readonly #machine: Machine;
   readonly #publications = new Publications();
@@ -59,9 +67,9 @@ export class GuestCopy {
 
   /** Call it after the set-up. */
   begin(): void {
-    const { source, reference, delayMs } = this.#parts;
+    const { source, reference, delayNs } = this.#parts;
     const { disk, clock } = this.#machine;
-    if (delayMs !== undefined) clock.jump(delayMs);
+    if (delayNs !== undefined) clock.shift(delayNs);
     this.#reader = new VersionReader(source, disk, source.originalsOf(disk.tree));
     if (reference === undefined) this.#recorder = new Recorder(this.#reader, disk);
   }
@@ -72,11 +80,12 @@ export class GuestCopy {
 
   /** Follows each step on the disk. */
   noteOutcome(step: Step, error: string | undefined): void {
+    if (step.call === "write" && error === undefined) this.lastWriteNs = this.#machine.clock.wallNs;
     this.#publications.note(step, error, this.#machine.disk.tree);
   }
 
   compare(): Comparison {
-    this.recorded = this.#recorder?.finish();
+    this.recorded = this.#recorder && { ...this.#recorder.finish(), lastWriteNs: this.lastWriteNs };
     const [{ source, other, reference = this.recorded }, reader] = [this.#parts, this.#reader];
     assert(reference !== undefined && reader !== undefined, "a run that begins at a crash state has a reference");
     const comparison = {

@@ -4,19 +4,19 @@
  */
 
 import { budgetNames } from "../../../../../scenarios/budget/limits.ts";
-import type { Changes, Reference } from "../../../../../scenarios/folder/copy/reference.ts";
 import { comparesFiles, type TestFolder } from "../../../../../scenarios/folder/folder.ts";
 import { isCrash } from "../../../../../scenarios/folder/point-fault-table.ts";
 import { commandsIn } from "../../../../../scenarios/folder/search/plans.ts";
 import type { Plan } from "../../../../../scenarios/plan/plan.ts";
 import { hashOf } from "../../../compile/cache.ts";
 import { BuildError } from "../../../compile/go/build-error.ts";
+import { nsPerMs } from "../../../machine/timeline.ts";
 import { keep, kept } from "../../store/kept.ts";
-import type { CopyParts, CopySource } from "./guest-copy.ts";
+import type { CopyParts, CopySource, Recording } from "./guest-copy.ts";
 import { searchOf } from "./sources.ts";
 
-/** Undefined: the command has failed, or has left a daemon. */
-type Recording = (Reference & Changes) | undefined;
+/** Makes a run without faults. Undefined: the command has failed, or has left a daemon. */
+type RecordPlan = (plan: Plan, parts: CopyParts) => Recording | undefined;
 
 /** Each field of a date but the year differs after this time. */
 const otherDelayMs = ((32 * 24 + 1) * 3_600 + 61) * 1_000 + 111;
@@ -36,8 +36,8 @@ export class References {
     this.#source = source;
   }
 
-  /** @param record makes a run without faults @throws BuildError */
-  partsOfRun(record: (plan: Plan, parts: CopyParts) => Recording): CopyParts {
+  /** @throws BuildError */
+  partsOfRun(record: RecordPlan): CopyParts {
     const { pointFaults, destruction, tmp } = commandsIn(this.#plan);
     const source = this.#source;
     const hasFault = pointFaults.length + this.#plan.faults.length > 0 || (destruction ?? tmp) !== undefined;
@@ -50,16 +50,30 @@ export class References {
     // Up to a crash, a run equals its reference byte for byte, so no file varies.
     if (pointFaults.every(isCrash) && tmp === undefined) return { source, reference, other: reference };
     const otherPlan = { ...this.#baseline, seed: Math.abs(this.#baseline.seed - 1) };
-    const other = this.#recallOr("other", () => record(otherPlan, { source, delayMs: otherDelayMs }));
+    const other = this.#recallOr("other", () => record(otherPlan, { source, delayNs: otherDelayMs * nsPerMs }));
     return { source, reference, other };
   }
 
+  /**
+   * A disk error delays the later steps, so a correct command writes another time than its reference. This returns the parts
+   * with a reference whose clock shows that run's time at the last write. A file that equals it is right, byte for byte.
+   * That the run has written a file completely would prove nothing, because a failed read can have spoiled its contents.
+   *
+   * @param lastWriteNs that of the run with the fault
+   * @returns undefined if no other reference exists for that time
+   */
+  partsAtTimeOf(lastWriteNs: number, parts: CopyParts, record: RecordPlan): CopyParts | undefined {
+    const delayNs = lastWriteNs - (parts.reference?.lastWriteNs ?? lastWriteNs);
+    const reference = delayNs === 0 ? undefined : record(this.#baseline, { source: this.#source, delayNs });
+    return reference && { ...parts, reference };
+  }
+
   /** Takes the result of a run that was its own reference. */
-  keep(recording: Recording): void {
+  keep(recording: Recording | undefined): void {
     if (recording !== undefined) this.#recallOr("same", () => recording);
   }
 
-  #recallOr(which: "same" | "other", record: () => Recording): Recording {
+  #recallOr(which: "same" | "other", record: () => Recording | undefined): Recording | undefined {
     const { seed, machine, hazards, fileSystem, commands } = this.#baseline;
     const key = JSON.stringify([
       which,
@@ -71,6 +85,6 @@ export class References {
       Object.entries(commands ?? {}).sort(),
     ]);
     const name = `reference-${hashOf(key)}`;
-    return (kept<{ readonly value: Recording }>(name) ?? keep(name, { value: record() })).value;
+    return (kept<{ readonly value: Recording | undefined }>(name) ?? keep(name, { value: record() })).value;
   }
 }
