@@ -167,7 +167,7 @@ export class LmdbBackend implements Backend {
     const { databases, records } = this.#environment;
     const lent = databases[bucket].getBinaryFast(key);
     if (lent !== undefined) return records.open(bucket, key, new Uint8Array(lent.buffer, lent.byteOffset, lent.length));
-    records.checkAround(bucket, databases[bucket], key);
+    records.checkAbsent({ bucket, database: databases[bucket], key });
     return undefined;
   }
 
@@ -360,7 +360,7 @@ class View implements BackendView {
     const { databases, records } = this.#environment;
     const stored = databases[bucket].get(key, { transaction: this.#transaction });
     if (stored !== undefined) return records.open(bucket, key, plain(stored));
-    records.checkAround(bucket, databases[bucket], key, this.#transaction);
+    records.checkAbsent({ bucket, database: databases[bucket], key, transaction: this.#transaction });
     return undefined;
   }
 
@@ -408,7 +408,7 @@ function scanChecked(
   range: Range,
   visit: Visit,
 ): void {
-  records.checkAround(bucket, database, range.from, transaction);
+  records.checkStart({ bucket, database, key: range.from, transaction });
   const stored = database.getRange({ start: range.from, ...(transaction && { transaction }) });
   scanMerged(stored, (key, bytes) => records.open(bucket, key, bytes), pending[bucket], range, visit);
 }

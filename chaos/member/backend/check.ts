@@ -1,7 +1,8 @@
 /*
  * Checks an LMDB file before LMDB opens it. LMDB trusts its files: a missing page or a wrong page number crashes the
  * process without a message. This check walks the trees of the newest commit. Each page must exist, contain its own
- * number, belong to one tree only, and hold entries in order. records.ts detects changes inside of a record.
+ * number, belong to one tree only, and hold entries in order. Each key of a branch page must separate the keys of its
+ * children, or a search would take the wrong one. records.ts detects changes inside of a record.
  *
  * An intact file may end before the last page that its meta page names: LMDB does not write pages that one transaction
  * allocates and frees again, as in a large deletion.
@@ -64,6 +65,16 @@ interface Meta {
   readonly main: Tree;
   readonly lastPage: number;
   readonly transaction: bigint;
+}
+
+/** What the walk of one tree has passed. */
+interface Passed {
+  pages: number;
+  entries: number;
+  /** A copy of the last key of the previous leaf, which must be below the next separator. */
+  leafKey?: Buffer;
+  /** The last key of a branch page, which must not be above the first key of the next leaf. */
+  separator?: Buffer;
 }
 
 class Walk {
@@ -129,7 +140,7 @@ class Walk {
   }
 
   #tree(tree: Tree, place: { readonly inMain: boolean; readonly kind: number; readonly offset: number }): void {
-    const counts = { pages: 0, entries: 0 };
+    const counts: Passed = { pages: 0, entries: 0 };
     if (tree.flags !== place.kind) throw new BackendDamage(place.offset + 4, `a tree of kind ${tree.flags}`);
     if (tree.root !== undefined) {
       if (tree.depth < 1 || tree.depth > deepest)
@@ -142,12 +153,7 @@ class Walk {
     }
   }
 
-  #page(
-    page: number,
-    depth: number,
-    place: { readonly inMain: boolean; readonly kind: number },
-    counts: { pages: number; entries: number },
-  ): void {
+  #page(page: number, depth: number, place: { readonly inMain: boolean; readonly kind: number }, counts: Passed): void {
     const offset = this.#take(page, 1);
     this.#buffers[this.#level] ??= Buffer.allocUnsafe(this.#pageBytes);
     const bytes = this.#read(offset, this.#buffers[this.#level] as Buffer);
@@ -177,6 +183,9 @@ class Walk {
         if (before !== undefined && !keysAscend(bytes, before, at))
           throw new BackendDamage(offset + at, "a key out of order");
         before = at;
+        const isEdge = depth > 1 || position === 0 || position === length - 1;
+        if (isEdge && !passKey(counts, bytes.subarray(at + entryHeaderBytes, keyEnd), depth > 1))
+          throw new BackendDamage(offset + at, "a branch page and its children have keys out of order");
       }
       if (depth > 1) this.#page(childAt(bytes, at), depth - 1, place, counts);
       else {
@@ -256,6 +265,16 @@ class Walk {
       throw new BackendDamage(offset, "the file ends too soon");
     return bytes;
   }
+}
+
+/** Notes a separator, or a key at the edge of a leaf. Returns false if it contradicts the last key of the other kind. */
+function passKey(passed: Passed, key: Buffer, isSeparator: boolean): boolean {
+  if (isSeparator) {
+    passed.separator = Buffer.from(key);
+    return passed.leafKey === undefined || passed.leafKey.compare(key) < 0;
+  }
+  passed.leafKey = Buffer.from(key);
+  return passed.separator === undefined || passed.separator.compare(key) <= 0;
 }
 
 /** Compares the keys of the entries at two offsets of a page. A Buffer for each key would take half of the check's time. */

@@ -6,7 +6,14 @@
  */
 import { join } from "node:path";
 import type { Database, RootDatabase } from "lmdb";
-import { type Bucket, damagedRecordText, openRecord, recordChecksumBytes, sealRecord } from "../../../core/index.ts";
+import {
+  type Bucket,
+  compareBytes,
+  damagedRecordText,
+  openRecord,
+  recordChecksumBytes,
+  sealRecord,
+} from "../../../core/index.ts";
 import { nativeChecksum } from "../native-checksum.ts";
 import { BackendError, DamagedBackend } from "../start-error.ts";
 import { formatKey } from "./lmdb-format.ts";
@@ -75,26 +82,61 @@ export class RecordReader {
   }
 
   /**
-   * Checks the records on both sides of a key. A damaged key misleads LMDB's binary search, which then ends next to it.
-   * Without this check, an existing record could seem to be absent.
+   * Checks that a scan from this key begins at the right record. A damaged key in a leaf or in a branch page misleads
+   * LMDB's search, which then ends between two records that do not enclose the key.
    *
    * @throws DamagedBackend
    */
-  checkAround(bucket: Bucket, database: Database<Bytes, Bytes>, start: Bytes, transaction?: ReadTransaction): void {
-    if (start.length === 0) return;
-    for (const reverse of [true, false]) {
-      const range = { start, reverse, limit: 1, ...(transaction && { transaction }) };
-      for (const { key, value } of database.getRange(range)) this.open(bucket, key, value);
+  checkStart(search: Search): void {
+    if (search.key.length === 0) return;
+    const after = this.#orderOfNeighbour(search, "after");
+    if (after !== 0) this.#checkBetween(search, after);
+  }
+
+  /**
+   * Checks that a key which LMDB did not find lies between two intact records.
+   *
+   * @throws DamagedBackend
+   */
+  checkAbsent(search: Search): void {
+    this.#checkBetween(search, this.#orderOfNeighbour(search, "after"));
+  }
+
+  #checkBetween(search: Search, after: number): void {
+    if (after > 0 && this.#orderOfNeighbour(search, "before") < 0) return;
+    const key = Buffer.from(search.key).toString("hex");
+    this.#fail(
+      `a branch page of bucket "${search.bucket}" is damaged: the search for record ${key} ends at another place`,
+    );
+  }
+
+  /** Checks the record at which LMDB's search ends, and compares it with the key. */
+  #orderOfNeighbour({ bucket, database, key: start, transaction }: Search, side: "before" | "after"): number {
+    const range = { start, reverse: side === "before", limit: 1, ...(transaction && { transaction }) };
+    for (const { key, value } of database.getRange(range)) {
+      this.open(bucket, key, value);
+      return compareBytes(key, start);
     }
+    return side === "before" ? -1 : 1;
   }
 
   #checked(bucket: Bucket, key: Bytes, stored: Bytes): Bytes {
-    const value = openRecord(bucket, key, stored, checksum);
-    if (value !== undefined) return value;
-    const damage = new DamagedBackend(`${join(this.#directory, "data.mdb")}: ${damagedRecordText(bucket, key)}`);
+    return openRecord(bucket, key, stored, checksum) ?? this.#fail(damagedRecordText(bucket, key));
+  }
+
+  #fail(finding: string): never {
+    const damage = new DamagedBackend(`${join(this.#directory, "data.mdb")}: ${finding}`);
     this.onDamage(damage);
     throw damage;
   }
+}
+
+/** Without a transaction, it searches the last commit. */
+interface Search {
+  readonly bucket: Bucket;
+  readonly database: Database<Bytes, Bytes>;
+  readonly key: Bytes;
+  readonly transaction?: ReadTransaction | undefined;
 }
 
 export type ReadTransaction = ReturnType<RootDatabase["useReadTransaction"]>;

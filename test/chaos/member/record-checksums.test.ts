@@ -6,8 +6,9 @@ import { join } from "node:path";
 import { open } from "lmdb";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { withSource } from "../../../chaos/ctl/inspect/source.ts";
+import { problemOfBackend } from "../../../chaos/member/backend/check.ts";
 import { defragment } from "../../../chaos/member/backend/defragment.ts";
-import { formatKey } from "../../../chaos/member/backend/lmdb-format.ts";
+import { flags, formatKey } from "../../../chaos/member/backend/lmdb-format.ts";
 import { type LmdbBackend, openBackend } from "../../../chaos/member/backend.ts";
 import { DamagedBackend } from "../../../chaos/member/start-error.ts";
 import {
@@ -112,6 +113,49 @@ describe("a damaged record", () => {
     change(backend, "lease\0", "leasd\0");
     expect(() => openBackend(backend.directory)).toThrow("a tree with an unknown name");
   });
+});
+
+test.for([-3, -1, 1, 3])("a key of a branch page that is off by %d fails the start, and hides no record", (shift) => {
+  const backend = opened(temporaryFolder());
+  const keyOf = (number: number): Uint8Array => bytesOfText(`name-${100 + number}`);
+  const numbers = Array.from({ length: 60 }, (_, number) => number);
+  for (const number of numbers) backend.put("lease", keyOf(number), new Uint8Array(200));
+  backend.commit();
+  const content = join(backend.directory, "db-1");
+  expect(problemOfBackend(content)).toBeUndefined();
+  const file = readFileSync(join(content, "data.mdb"));
+  let branch = 0;
+  while (file.readUInt16LE(branch + 18) !== flags.branch) branch += file.readUInt32LE(48);
+  const at = file.indexOf("name-", branch) + "name-".length;
+  file.write(String(Number(file.toString("latin1", at, at + 3)) + shift), at);
+  writeFileSync(join(content, "data.mdb"), file, { flag: "r+" });
+  expect(problemOfBackend(content)).toContain("a branch page and its children have keys out of order");
+
+  const view = backend.openView();
+  onTestFinished(() => view.close());
+  /** Returns how many reads find the damage. All others must be right. */
+  const failuresOf = (read: (number: number) => void): number =>
+    numbers.filter((number) => {
+      try {
+        read(number);
+        return false;
+      } catch (error) {
+        if (error instanceof DamagedBackend) return true;
+        throw error;
+      }
+    }).length;
+  for (const reader of [backend, view]) {
+    expect(failuresOf((number) => expect(reader.get("lease", keyOf(number))).toBeDefined())).toBe(Math.abs(shift));
+    const countFrom = (from: Uint8Array): number => {
+      let count = 0;
+      reader.scanLent("lease", { from, to: undefined }, () => ++count > 0);
+      return count;
+    };
+    expect(failuresOf((number) => expect(countFrom(keyOf(number))).toBe(60 - number))).toBeLessThanOrEqual(3);
+    // A scan in slices resumes at the smallest key after the last one.
+    const resume = (number: number): void => expect(countFrom(Uint8Array.of(...keyOf(number), 0))).toBe(59 - number);
+    expect(failuresOf(resume)).toBeLessThanOrEqual(3);
+  }
 });
 
 describe("a backend of release 0.6.0", () => {
