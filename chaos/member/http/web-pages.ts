@@ -55,15 +55,14 @@ export const hostNameOf = (host: string): string => host.replace(/:\d+$/, "").re
 const isEmbedded = (headers: IncomingHttpHeaders): boolean =>
   /-site$/.test(String(headers["sec-fetch-site"])) && headers["sec-fetch-dest"] !== "document";
 
-function isFromBrowser(headers: IncomingHttpHeaders): boolean {
-  // Libraries for WebSockets send an origin too, but a page cannot change the `User-Agent` of a handshake.
-  if (headers.origin !== undefined && headers["sec-websocket-key"] === undefined) return true;
-  if (/^Mozilla\/.*(Gecko|WebKit)/.test(headers["user-agent"] ?? "")) return true;
-  // A page can change the `User-Agent` of a GET. It cannot remove the language, set the encoding, or add a header `Sec-`.
-  // Node's fetch sends the first two as well, but also the third, which a browser omits for such a host without TLS.
-  const hasEncoding = /deflate|identity/.test(String(headers["accept-encoding"]));
-  return hasEncoding && headers["accept-language"] !== undefined && headers["sec-fetch-mode"] === undefined;
-}
+/**
+ * A browser sends `Origin` with each request except GET and HEAD, so with each call of API v3. Libraries for WebSockets
+ * send one too, but a page cannot change the `User-Agent` of a handshake. Some browsers let a page change that of a GET,
+ * which then looks like Node's `fetch`. Only --host-whitelist refuses it.
+ */
+const isFromBrowser = (headers: IncomingHttpHeaders): boolean =>
+  (headers.origin !== undefined && headers["sec-websocket-key"] === undefined) ||
+  /^Mozilla\/.*(Gecko|WebKit)/.test(headers["user-agent"] ?? "");
 
 function allowOrigin(
   allowed: readonly string[],

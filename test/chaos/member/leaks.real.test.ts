@@ -1,7 +1,9 @@
 /*
  * A member with default flags shows nothing to a foreign web page or to a user without the right, and shows no password.
  */
+import { execFile } from "node:child_process";
 import { request as httpRequest } from "node:http";
+import { promisify } from "node:util";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { freePorts } from "../../../chaos/cluster/link/free-ports.ts";
 import { builtProgram } from "../../kit/build.ts";
@@ -59,7 +61,6 @@ describe("a web page", () => {
     ["that embeds a route", { "sec-fetch-site": "cross-site", "sec-fetch-dest": "script" }],
     ["whose name was rebound", { host, origin: `http://${host}` }],
     ["that sends no origin to a rebound name", { host, ...browser }],
-    ["that also hides its browser", { host, "user-agent": "curl/8", "accept-language": "*", ...encodings }],
   ])("%s is refused on each port", async (_name, headers) => {
     const answers = await Promise.all([
       ...routes.map((line) => send(line, { headers })),
@@ -73,7 +74,6 @@ describe("a web page", () => {
   test.each<[string, Headers]>([
     ["curl", { host, "user-agent": "curl/8.14.1" }],
     ["Python", { host, "user-agent": "python-requests/2.32", ...encodings }],
-    ["Node's fetch", { host, "accept-language": "*", "sec-fetch-mode": "cors", ...encodings }],
     ["PowerShell", { host, "user-agent": "Mozilla/5.0 (Windows NT 10.0) PowerShell/7.5", ...encodings }],
     ["a browser at localhost", { host: "localhost:2379", origin: "http://localhost:2379", ...browser }],
     ["a browser at an address", { host: "[::1]:2379", ...browser }],
@@ -81,6 +81,22 @@ describe("a web page", () => {
   ])("is not mistaken for %s", async (_name, headers) => {
     expect(await send("GET /health", { headers })).toMatchObject({ status: 200, allowedOrigin: undefined });
     expect(await send("POST /v3/kv/range", { headers, body: { key: "YQ" } })).toMatchObject({ status: 200 });
+  });
+
+  test("is not mistaken for Node's fetch and WebSocket under any host name", async () => {
+    const script = `
+      const dns = require("node:dns");
+      const { lookup } = dns;
+      dns.lookup = (_name, options, done) => lookup("127.0.0.1", options, done);
+      const base = "://etcd.example:${ports.client}";
+      new WebSocket("ws" + base + "/v3/watch").onopen = async () => {
+        const range = await fetch("http" + base + "/v3/kv/range", { method: "POST", body: '{"key":"YQ"}' });
+        console.log(range.status, (await fetch("http" + base + "/health")).status);
+        process.exit();
+      };`;
+    // An empty environment names no proxy.
+    const { stdout } = await promisify(execFile)(process.execPath, ["-e", script], { env: {} });
+    expect(stdout).toBe("200 200\n");
   });
 
   test.each([
