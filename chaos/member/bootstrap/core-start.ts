@@ -61,7 +61,7 @@ export function startCore(start: {
   let reportApplied = (_operation: string, _ok: boolean): void => {};
   const clock = new MemberClock(directory.points);
   const checksum = nativeChecksum(log);
-  const unsentAnswers = new UnsentAnswers();
+  const unsentAnswers = new UnsentAnswers(flags.config.answerBytesMax);
   const started = startFrom(directory.backend, {
     identity: { name: flags.name, memberId, clusterId, clientUrls: flags.advertiseClientUrls },
     config: flags.config,
@@ -73,7 +73,7 @@ export function startCore(start: {
     disk: directory.disk,
     history,
     nowMs: clock.nowMs(),
-    unsentAnswerBytes: () => unsentAnswers.bytes,
+    unsentAnswerBytes: (bytesMax) => unsentAnswers.shrinkTo(bytesMax),
     forceNewCluster: flags.forceNewCluster,
     onApplied: (operation, ok) => reportApplied(operation, ok),
   });

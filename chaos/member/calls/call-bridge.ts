@@ -305,7 +305,7 @@ export class CallBridge {
   /** The call counts as waiting until its answer is encoded. Nothing more is encoded once its client has gone. */
   #answerInSlices(requestId: RequestId, waiting: WaitingCall, work: Sliced<Uint8Array>, heldBytes: number): void {
     const { unsentAnswers } = this.#options;
-    const release = unsentAnswers?.hold(heldBytes);
+    const held = unsentAnswers?.hold(heldBytes);
     const isWanted = (): boolean => this.#waiting.get(requestId) === waiting;
     const answer = (bytes: Uint8Array | undefined): void => {
       if (!isWanted()) return;
@@ -318,7 +318,7 @@ export class CallBridge {
       waiting.to.fail(tooLarge(error));
       this.#noteIdle();
     };
-    finishInSlices(work, isWanted).finally(release).then(answer).catch(fail);
+    finishInSlices(work, isWanted).finally(held?.release).then(answer).catch(fail);
   }
 
   #answerSigned({ call, to }: WaitingCall, header: Header, answer: TokenAnswer, token: string | undefined): void {

@@ -3,6 +3,7 @@
  * before the first response is sent as trailers only. Data that arrives after the end of the call is discarded.
  */
 import { rpcCodeNumbers } from "../../../core/index.ts";
+import { errorCodes } from "../../../core/wire/http2/frames.ts";
 import { answerHead, refusalHead, trailersOf } from "../../../core/wire/http2/grpc-headers.ts";
 import { framed, type MessageReader, prefixOf } from "../../../core/wire/http2/messages.ts";
 import { type CallStatus, type OpenStream, statusOf } from "../calls/call-bridge.ts";
@@ -10,6 +11,7 @@ import type { CallTarget } from "../calls/call-router.ts";
 import type { UnsentAnswers } from "../calls/unsent-answers.ts";
 import type { CallHead } from "./metadata.ts";
 import { messageReaderOf, pooled } from "./node-bytes.ts";
+import { resourceLimits } from "./resource-quota.ts";
 import type { Stream } from "./stream.ts";
 
 export interface IncomingCall {
@@ -51,7 +53,8 @@ export function serveUnary({ target, path, head, stream, messageBytesMax }: Inco
   };
   const answer = (bytes: Uint8Array, unsent?: UnsentAnswers): void => {
     if (ended) return;
-    if (bytes.length > keptBytesMax && stream.hasNoRoomFor(bytes.length)) {
+    const isLarge = bytes.length > resourceLimits.largeResponseBytes && unsent !== undefined;
+    if (bytes.length > keptBytesMax && (stream.holdsTooMuch || (isLarge && unsent.isFull()))) {
       fail(notKept);
       return;
     }
@@ -61,9 +64,12 @@ export function serveUnary({ target, path, head, stream, messageBytesMax }: Inco
     else {
       // Copying hundreds of megabytes behind their prefix would block the process.
       stream.respond(answerHead, false);
+      if (isLarge) stream.uncounted = bytes;
       stream.write(prefixOf(bytes), bytes);
       stream.end(trailersOf(undefined));
-      if (!stream.isOver) stream.onOver = unsent?.hold(bytes.length);
+      if (stream.isOver) return;
+      stream.held = unsent?.hold(bytes.length, () => stream.reset(errorCodes.enhanceYourCalm));
+      stream.held?.noteProgress();
     }
   };
   const reader = messageReaderOf(messageBytesMax, head.encoding, (message) => {

@@ -40,7 +40,6 @@ export interface ConnectionOptions {
   /** Minimum interval between pings of the client while calls are open. */
   readonly pingLeastMs: number;
   readonly resourceQuota: ResourceQuota;
-  readonly largeResponseQuota: ResourceQuota;
   /** Called for each request. Must set the stream's handler or respond before it returns. */
   readonly onStream: (stream: Stream, headers: HeaderMap) => void;
   readonly onClose: () => void;
@@ -99,14 +98,12 @@ export class Connection implements StreamConnection {
   #isClosed = false;
   #pongs: (() => void)[] = [];
   readonly #held: ResourceUse;
-  readonly largeResponses: ResourceUse;
   readonly #pings: PingPolicy;
 
   constructor(socket: Duplex, options: ConnectionOptions) {
     this.#socket = socket;
     this.#options = options;
     this.#held = new ResourceUse(options.resourceQuota);
-    this.largeResponses = new ResourceUse(options.largeResponseQuota);
     this.#pings = new PingPolicy(options.pingLeastMs);
     this.#receiveWindow = options.windowBytes.connection;
     this.#decoder = new HpackDecoder(options.headerListBytesMax);

@@ -7,15 +7,12 @@
  * third. With n connections the total is at most the n-th harmonic number times the limit, 10 times for 12,000
  * connections.
  *
- * Large responses have a quota of their own, with the same rules. One of them can exceed the whole limit, and would
- * otherwise fail all other calls of its connection while the client reads it.
+ * Large responses of unary calls count only as unsent answers (../calls/unsent-answers.ts). One of them can exceed the whole
+ * limit, and would otherwise fail all other calls of its connection while the client reads it.
  */
 
 export const resourceLimits = {
-  /**
-   * All connections together, in each quota. Beyond it, a connection above its equal share gets no new calls, or no large
-   * responses if that is the quota.
-   */
+  /** All connections together. Beyond it, a connection above its equal share gets no new calls. */
   bytesMax: 256 * 1024 * 1024,
   /** A response above this size is large. A page of a list of Kubernetes is usually smaller. */
   largeResponseBytes: 16 * 1024 * 1024,

@@ -13,8 +13,8 @@ import {
   headerFrames,
   writeFrameHead,
 } from "../../../core/wire/http2/frames.ts";
+import type { HeldAnswer } from "../calls/unsent-answers.ts";
 import { pooled } from "./node-bytes.ts";
-import { type ResourceUse, resourceLimits } from "./resource-quota.ts";
 
 /** Handles what the client sends. */
 export interface StreamHandler {
@@ -40,8 +40,6 @@ export interface StreamConnection {
   hold(bytes: number): void;
   /** Whether the client uses more than its share of memory. */
   readonly holdsTooMuch: boolean;
-  /** Counts large responses, which `hold` leaves out. */
-  readonly largeResponses: Pick<ResourceUse, "add" | "isTooMuch">;
   /** Reports that part of a response is being sent. */
   answers(): void;
   reset(streamId: number, code: number): void;
@@ -57,8 +55,10 @@ export class Stream {
   readonly openedMs: number;
   readonly #connection: StreamConnection;
   handler: StreamHandler | undefined;
-  /** Called once, when all data is sent or dropped. */
-  onOver: (() => void) | undefined;
+  /** The answer that waits in this stream. It is released when all data is sent or dropped. */
+  held: HeldAnswer | undefined;
+  /** A large answer, which does not count as memory of the connection. Set it before it is written. */
+  uncounted: Uint8Array | undefined;
   /** Flow control window of the client for this stream. */
   sendWindow: number;
   /** Bytes that the client may still send before the window is enlarged. */
@@ -71,10 +71,8 @@ export class Stream {
   /** Data to be sent, and the sent part of its first piece. */
   #queue: Uint8Array[] = [];
   #queueAt = 0;
-  /** Size of the data to be sent, without the large response. */
+  /** Size of the data to be sent, without the uncounted answer. */
   #queued = 0;
-  /** The piece of the queue that counts as a large response. All its memory is in use until its end is sent. */
-  #large: Uint8Array | undefined;
   /** Size of an incomplete request. */
   #unfinished = 0;
   /** Size of large headers; 0: they are small. */
@@ -127,13 +125,6 @@ export class Stream {
     return this.#connection.holdsTooMuch;
   }
 
-  /** Whether the client has too much unread data for a further response of this size. */
-  hasNoRoomFor(bytes: number): boolean {
-    return (
-      this.holdsTooMuch || (bytes > resourceLimits.largeResponseBytes && this.#connection.largeResponses.isTooMuch)
-    );
-  }
-
   /** Sends headers. With `isLast` they are the whole response. */
   respond(block: Uint8Array, isLast: boolean): void {
     if (this.#isOver || this.#headersSent) return;
@@ -153,10 +144,7 @@ export class Stream {
     if (this.#isOver || this.#lastFrames !== undefined) return true;
     for (const piece of pieces) {
       this.#queue.push(piece);
-      // A large piece without room counts like all other data, so that the client can start no further calls.
-      const isLarge = piece.length > resourceLimits.largeResponseBytes && this.#large === undefined;
-      if (isLarge && !this.hasNoRoomFor(piece.length)) this.#holdLarge(piece);
-      else this.#holdQueued(piece.length);
+      if (piece !== this.uncounted) this.#holdQueued(piece.length);
     }
     this.pump();
     if (!this.isWaiting && !this.#connection.isFull) return true;
@@ -234,12 +222,12 @@ export class Stream {
       writeFrameHead(frame, 0, { length, type: frameTypes.data, flags: 0, streamId: this.id });
       if (isCopied) frame.set(data, frameHeadBytes);
       this.#spend(length);
-      if (first !== this.#large) this.#holdQueued(-length);
+      this.held?.noteProgress();
+      if (first !== this.uncounted) this.#holdQueued(-length);
       this.#connection.send(frame);
       if (!isCopied) this.#connection.send(data);
       this.#queueAt += length;
       if (this.#queueAt < first.length) continue;
-      if (first === this.#large) this.#holdLarge(undefined);
       this.#queue.shift();
       this.#queueAt = 0;
     }
@@ -252,11 +240,6 @@ export class Stream {
   #holdQueued(bytes: number): void {
     this.#queued += bytes;
     this.#connection.hold(bytes);
-  }
-
-  #holdLarge(piece: Uint8Array | undefined): void {
-    this.#connection.largeResponses.add((piece?.length ?? 0) - (this.#large?.length ?? 0));
-    this.#large = piece;
   }
 
   get #sendableBytes(): number {
@@ -285,10 +268,9 @@ export class Stream {
 
   #drop(): void {
     this.#isOver = true;
-    this.onOver?.();
-    this.onOver = undefined;
+    this.held?.release();
+    this.uncounted = undefined;
     this.#holdQueued(-this.#queued);
-    if (this.#large !== undefined) this.#holdLarge(undefined);
     this.holdRequest(0);
     this.holdHeaders(0);
     this.#queue = [];

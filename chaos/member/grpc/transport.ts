@@ -66,7 +66,6 @@ export class GrpcTransport implements Protocol {
   readonly #connections = new Set<Connection>();
   readonly #kinds = callKinds();
   readonly #resourceQuota = new ResourceQuota();
-  readonly #largeResponseQuota = new ResourceQuota();
   readonly #pingTimer = setInterval(() => pingSilent(this.#connections, performance.now()), pingMs).unref();
   #isStopping = false;
   #onEmpty: (() => void) | undefined;
@@ -127,7 +126,6 @@ export class GrpcTransport implements Protocol {
       headerListBytesMax: headerBytesMax,
       pingLeastMs: this.#limits.keepaliveLeastMs,
       resourceQuota: this.#resourceQuota,
-      largeResponseQuota: this.#largeResponseQuota,
       onStream: (stream, headers) => {
         const isCall = services.calls && headers["content-type"]?.startsWith("application/grpc") === true;
         if (!isCall) {

@@ -3,11 +3,13 @@
  * body and response are its messages in proto3 JSON.
  */
 import type { IncomingMessage, ServerResponse } from "node:http";
+import { Readable } from "node:stream";
 import type { JsonValue } from "@bufbuild/protobuf";
 import { rpcCodeNumbers } from "../../../../core/index.ts";
 import type { CallStatus } from "../../calls/call-bridge.ts";
 import type { CallTarget } from "../../calls/call-router.ts";
 import type { Method } from "../../calls/service-definitions.ts";
+import type { HeldAnswer } from "../../calls/unsent-answers.ts";
 import {
   badRequest,
   bytesOfJson,
@@ -96,8 +98,8 @@ function serveUnary(
     }
     const giveUp = target.unary(route.path, bytes, optionsOf(request), {
       answer: (answer, unsent) => {
-        holdUntilClosed(response, answer, unsent);
-        sendAnswer(response, route, answer).catch((error: unknown) => fail(response, internal(error)));
+        const held = holdUntilClosed(response, answer, unsent);
+        sendAnswer(response, route, answer, held).catch((error: unknown) => fail(response, internal(error)));
       },
       fail: (status) => fail(response, status),
     });
@@ -236,12 +238,19 @@ function sendJson(response: ServerResponse, status: number, value: JsonValue): v
   response.end(text);
 }
 
-async function sendAnswer(response: ServerResponse, route: Method, answer: Uint8Array): Promise<void> {
+async function sendAnswer(
+  response: ServerResponse,
+  route: Method,
+  answer: Uint8Array,
+  held: HeldAnswer | undefined,
+): Promise<void> {
   const isWanted = (): boolean => !response.headersSent && !response.destroyed;
   const pieces = await largeJsonOf(route, answer, isWanted);
   if (pieces === undefined || !isWanted()) return;
   const length = pieces.reduce((sum, piece) => sum + piece.length, 0);
   response.writeHead(200, { ...answerHeaders, "content-length": length });
-  for (const piece of pieces) response.write(piece);
-  response.end();
+  if (held === undefined) {
+    for (const piece of pieces) response.write(piece);
+    response.end();
+  } else Readable.from(pieces).on("data", held.noteProgress).pipe(response);
 }

@@ -12,7 +12,7 @@ import { type CallOptions, type CallStatus, credentialOf, type OpenStream } from
 import type { CallTarget } from "../../calls/call-router.ts";
 import { SendQueue } from "../../calls/send-queue.ts";
 import type { Method } from "../../calls/service-definitions.ts";
-import type { UnsentAnswers } from "../../calls/unsent-answers.ts";
+import type { HeldAnswer, UnsentAnswers } from "../../calls/unsent-answers.ts";
 import { refuseRepeats } from "./repeats.ts";
 import { jsonOf } from "./text.ts";
 import { parseValue } from "./values.ts";
@@ -39,9 +39,15 @@ export async function largeJsonOf(
 }
 
 /** Counts the memory of a large answer and of its text, until the response or the connection is closed. */
-export function holdUntilClosed(to: Writable, answer: Uint8Array, unsent: UnsentAnswers | undefined): void {
-  if (answer.length > smallBytesMax && unsent !== undefined && !to.destroyed)
-    to.once("close", unsent.hold(2 * answer.length));
+export function holdUntilClosed(
+  to: Writable,
+  answer: Uint8Array,
+  unsent: UnsentAnswers | undefined,
+): HeldAnswer | undefined {
+  if (answer.length <= smallBytesMax || unsent === undefined || to.destroyed) return undefined;
+  const held = unsent.hold(2 * answer.length, () => to.destroy());
+  to.once("close", held.release);
+  return held;
 }
 
 /** Opens a stream whose responses arrive in order as pieces of JSON text. Large ones are converted in slices. */

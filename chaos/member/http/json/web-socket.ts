@@ -10,6 +10,7 @@ import type * as Ws from "ws";
 import { rpcCodeNumbers } from "../../../../core/index.ts";
 import type { CallOptions, CallStatus } from "../../calls/call-bridge.ts";
 import type { Method } from "../../calls/service-definitions.ts";
+import type { HeldAnswer } from "../../calls/unsent-answers.ts";
 import type { JsonGatewayOptions } from "./gateway.ts";
 import {
   badRequest,
@@ -38,6 +39,8 @@ interface Answers {
   /** @param taken called when the response has left this process's buffers */
   send(text: Buffer, taken: () => void): void;
   end(last?: string | Buffer): void;
+  /** Ends with one message in fragments, so that the progress of its client is visible. */
+  endInParts(pieces: readonly Buffer[], noteProgress: () => void): void;
 }
 
 /** Takes over an upgraded connection. Returns false if the request does not ask for a WebSocket. */
@@ -106,6 +109,19 @@ function serveCall(
       if (last !== undefined) webSocket.send(last, { binary: false });
       socket.end();
     },
+    endInParts(pieces, noteProgress) {
+      if (ended) return;
+      ended = true;
+      const sendFrom = (position: number): void => {
+        const piece = pieces[position];
+        noteProgress();
+        if (piece === undefined) return void socket.end();
+        webSocket.send(piece, { binary: false, fin: position === pieces.length - 1 }, (error) => {
+          if (error === undefined || error === null) sendFrom(position + 1);
+        });
+      };
+      sendFrom(0);
+    },
   };
   const closed = (): void => {
     if (ended) return;
@@ -141,9 +157,11 @@ const newline = new TextEncoder().encode("\n");
 function unaryCall({ target }: JsonGatewayOptions, route: Method, options: CallOptions, to: Answers): Call {
   let giveUp: (() => void) | undefined;
   const fail = (status: CallStatus): void => to.end(JSON.stringify(errorBody(status)));
-  const send = async (answer: Uint8Array): Promise<void> => {
+  const send = async (answer: Uint8Array, held: HeldAnswer | undefined): Promise<void> => {
     const pieces = await largeJsonOf(route, answer, () => !to.isEnded);
-    if (pieces !== undefined) to.end(Buffer.concat(pieces));
+    if (pieces === undefined) return;
+    if (held === undefined) to.end(Buffer.concat(pieces));
+    else to.endInParts(pieces, held.noteProgress);
   };
   return {
     message(text) {
@@ -157,8 +175,7 @@ function unaryCall({ target }: JsonGatewayOptions, route: Method, options: CallO
       }
       giveUp = target.unary(route.path, bytes, options, {
         answer: (answer, unsent) => {
-          holdUntilClosed(to.socket, answer, unsent);
-          send(answer).catch((error: unknown) => fail(internal(error)));
+          send(answer, holdUntilClosed(to.socket, answer, unsent)).catch((error: unknown) => fail(internal(error)));
         },
         fail,
       });

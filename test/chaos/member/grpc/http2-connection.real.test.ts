@@ -16,7 +16,7 @@ const head = encodeHeaders([[":status", "200"]]);
 const trailers = encodeHeaders([["grpc-status", "0"]]);
 const options = {
   ...{ streamsMax: 100, windowBytes: { stream: 100_000, connection: 400_000 }, headerListBytesMax: 16_384 },
-  ...{ pingLeastMs: 5_000, resourceQuota: new ResourceQuota(), largeResponseQuota: new ResourceQuota() },
+  ...{ pingLeastMs: 5_000, resourceQuota: new ResourceQuota() },
   onClose: () => {},
 };
 

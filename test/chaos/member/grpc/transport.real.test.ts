@@ -5,12 +5,14 @@ import { type ClientHttp2Session, connect as connectHttp2 } from "node:http2";
 import { type AddressInfo, connect, createServer, type Server, type Socket } from "node:net";
 import { afterEach, expect, onTestFinished, test, vi } from "vitest";
 import type { CallTarget } from "../../../../chaos/member/calls/call-router.ts";
-import { ResourceUse, resourceLimits } from "../../../../chaos/member/grpc/resource-quota.ts";
+import { stalledMs, UnsentAnswers } from "../../../../chaos/member/calls/unsent-answers.ts";
+import { resourceLimits } from "../../../../chaos/member/grpc/resource-quota.ts";
 import { GrpcTransport } from "../../../../chaos/member/grpc/transport.ts";
 import { number32 } from "../../../../core/wire/http2/frames.ts";
 import { framed } from "../../../../core/wire/http2/messages.ts";
 import { rangePath } from "../../../kit/flood-calls.ts";
 import { FloodClient } from "../../../kit/flood-client.ts";
+import { waitUntil } from "../../../kit/wait-until.ts";
 
 let server: Server | undefined;
 afterEach(() => server?.close());
@@ -116,18 +118,21 @@ test("shutdown cancels calls in progress after the grace period", async () => {
 });
 
 /** A request is a size, and its response has so many bytes. They are never written, so they take no memory. */
-const sizedTarget: CallTarget = {
+const sizedTarget = (unsent: UnsentAnswers): CallTarget => ({
   unary(_path, request, _options, { answer }) {
-    answer(new Uint8Array(Buffer.from(request).readUInt32BE(0)));
+    answer(new Uint8Array(Buffer.from(request).readUInt32BE(0)), unsent);
     return () => {};
   },
   open: () => undefined,
-};
+});
 
-/** A client that reads only the first 2 MiB of each response. */
-async function slowReader() {
-  const transport = new GrpcTransport(sizedTarget, { ...limits, requestBytesMax: 1_000_000 });
-  const client = new FloodClient(await listen(transport), { streamWindowBytes: 2 * 1024 * 1024 });
+/** A client that reads only the beginning of each response. */
+async function slowReader(streamWindowBytes = 2 * 1024 * 1024) {
+  const transport = new GrpcTransport(sizedTarget(new UnsentAnswers(resourceLimits.bytesMax)), {
+    ...limits,
+    requestBytesMax: 1_000_000,
+  });
+  const client = new FloodClient(await listen(transport), { streamWindowBytes });
   onTestFinished(() => transport.stop(0));
   const requestOf = (responseBytes: number, requestBytes = 4): Buffer => {
     const request = Buffer.alloc(requestBytes);
@@ -172,13 +177,26 @@ test("beside a large response, a client that leaves smaller ones unread still re
   expect(await statusOf(10)).not.toBe(0);
 });
 
+test("a large response that is not read is dropped, but only when another one needs the memory", async () => {
+  vi.useFakeTimers({ toFake: ["performance"] });
+  onTestFinished(() => void vi.useRealTimers());
+  const { client, begin, statusOf } = await slowReader(100);
+  const stalled = begin(2 * resourceLimits.bytesMax);
+  expect(await statusOf(resourceLimits.bytesMax)).toBe(8);
+  vi.advanceTimersByTime(stalledMs);
+  expect(await statusOf(10)).toBe(0);
+  expect(client.answerOf(stalled).reset).toBeUndefined();
+  const next = begin(resourceLimits.bytesMax);
+  await waitUntil(() => client.answerOf(stalled).reset !== undefined, "the stalled call is reset");
+  expect(client.answerOf(next)).toMatchObject({ status: undefined, reset: undefined });
+});
+
 test("a large response that was read completely no longer counts", async () => {
-  const transport = new GrpcTransport(sizedTarget, limits);
-  const add = vi.spyOn(ResourceUse.prototype, "add");
-  onTestFinished(() => add.mockRestore());
+  const unsent = new UnsentAnswers(0);
+  const transport = new GrpcTransport(sizedTarget(unsent), limits);
   const client = new FloodClient(await listen(transport));
   const bytes = resourceLimits.largeResponseBytes + 1;
   expect((await client.unary(rangePath, number32(bytes))).messages.map(({ length }) => length)).toEqual([bytes]);
-  expect(add.mock.calls.flat().filter((added) => Math.abs(added) > 1_000)).toEqual([bytes, -bytes]);
+  expect(unsent.isFull()).toBe(false);
   await transport.stop(0);
 });
