@@ -151,7 +151,8 @@ class FileReader implements FileRead {
       else if (home !== undefined) {
         if (value !== null && isAboutTls(home)) {
           const inner = Object.entries(sections[home] ?? {}).find(([, flag]) => flag === name)?.[0];
-          this.#refuse([key], `has no effect here; write it as "${inner}" in the section ${home}`);
+          const renamed = inner === key ? "" : `, as "${inner}"`;
+          this.#refuse([key], `has no effect here; move it into the section ${home}${renamed}`);
         }
         this.#ignore([key], `it belongs to section ${home}`);
       } else if (Object.hasOwn(goneFlags, key)) {

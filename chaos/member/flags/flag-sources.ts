@@ -3,7 +3,7 @@
  * meaning.
  */
 import { unreachable } from "../../../core/index.ts";
-import { shownValue } from "../log/redaction.ts";
+import { shownArguments, shownValue } from "../log/redaction.ts";
 import { durationMs } from "./durations.ts";
 import { FlagError, misuse, refuse } from "./flag-error.ts";
 import { helpText, usageText } from "./flag-help.ts";
@@ -28,12 +28,21 @@ const otherPrograms: { readonly [word: string]: string } = {
 export function readCommandLine(argv: readonly string[], version: readonly string[], warnings: string[] = []): Given {
   const given: Given = new Map();
   const writtenAs = new Map<string, string>();
+  const shown = shownArguments(argv);
   for (let position = 0; position < argv.length; position++) {
     const word = argv[position] ?? "";
     if (position === 0 && Object.hasOwn(otherPrograms, word)) {
       throw new FlagError({ kind: "print", stdout: "", stderr: `${otherPrograms[word]}\n`, exitCode: 1 });
     }
+    // A word after a password may be the rest of it, so no error quotes that word.
+    const refuseIfSecret = (): void => {
+      if (shown[position - 1] !== argv[position - 1])
+        misuse(
+          `argument ${position + 1} is not a valid flag; if it belongs to the password before it, put quotes around both`,
+        );
+    };
     if (!/^--?[^-]/.test(word)) {
+      refuseIfSecret();
       throw new FlagError({ kind: "print", stdout: "", stderr: `"${word}" is not a valid flag\n`, exitCode: 1 });
     }
     const body = word.replace(/^--?/, "");
@@ -49,6 +58,7 @@ export function readCommandLine(argv: readonly string[], version: readonly strin
     if (!isFlagName(name)) {
       const kind = Object.hasOwn(goneFlags, name) ? goneFlags[name]?.kind : undefined;
       if (kind === undefined) {
+        refuseIfSecret();
         const today = todaysFlags(name, equals < 0 ? argv[position + 1] : body.slice(equals + 1));
         const help = today === undefined ? usageText : `This is a flag of an older etcd; use: ${today}`;
         return misuse(`flag provided but not defined: -${name}\n${help}`);

@@ -20,7 +20,7 @@ import { readMaintenanceFlags } from "./maintenance-flags.ts";
 import { rangeErrorOf } from "./setting-flags.ts";
 import { checkSchemes, flagsWithoutEffect, type TlsOptions, tlsOptionsOf } from "./tls-flags.ts";
 import { readTokenOptions, type TokenOptions } from "./token-options.ts";
-import { advertisedUrls, type ListenAddress, listenAddresses, listOf } from "./urls.ts";
+import { advertisedUrls, type ListenAddress, listenAddresses, listOf, originOf } from "./urls.ts";
 
 /** Settings of a member. A source in `MemberSources` replaces `initialCluster` for a first start. */
 export interface MemberFlags extends MemberSources {
@@ -263,7 +263,7 @@ function interpret(given: Given): MemberFlags {
     apiV2: switchOf(text("enable-v2")) === true,
     profiles: switchOf(text("enable-pprof")) === true,
     jsonGateway: switchOf(text("enable-grpc-gateway")) === true,
-    corsOrigins: listOf(text("cors")),
+    corsOrigins: listOf(text("cors")).map(originOf),
     hostWhitelist: listOf(text("host-whitelist")),
     forceNewCluster: switchOf(text("force-new-cluster")) === true,
     fsync: switchOf(text("unsafe-no-fsync")) !== true,

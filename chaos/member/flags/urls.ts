@@ -29,6 +29,9 @@ export const listOf = (text: string): string[] =>
     .map((item) => item.trim())
     .filter((item) => item !== "");
 
+/** Returns the origin of a web page as a browser sends it: in lower case, without a default port or a path. */
+export const originOf = (page: string): string => (/^https?:/i.test(page) ? (URL.parse(page)?.origin ?? page) : page);
+
 interface UrlParts {
   readonly url: string;
   readonly host: string;

@@ -139,7 +139,7 @@ describe("refusals", () => {
       'f.yml:3: "client-transport-security.allowed-cn" is unknown',
     );
     expect(refusal("peer-client-cert-auth: true\n")).toBe(
-      'f.yml:1: "peer-client-cert-auth" has no effect here; write it as "client-cert-auth" in the section peer-transport-security',
+      'f.yml:1: "peer-client-cert-auth" has no effect here; move it into the section peer-transport-security, as "client-cert-auth"',
     );
   });
 

@@ -95,6 +95,13 @@ describe("sources", () => {
 
   test("an unexpected argument exits with 1", () => {
     expect(read(["start"])).toMatchObject({ exitCode: 1, stderr: '"start" is not a valid flag\n' });
+    for (const words of [
+      ["--discovery-password", "a", "hush"],
+      ["--discovery-user=ann:a", "-hush"],
+    ])
+      expect(read(words)).toMatchObject({
+        stderr: expect.stringMatching(/^argument \d is not a valid flag; (?!.*hush)/s),
+      });
   });
 
   test("version and help are printed on standard output", () => {
@@ -213,6 +220,9 @@ describe("refusals", () => {
       { name: "a", peerUrls: ["http://h:1"] },
       { name: "b", peerUrls: ["http://h:2"] },
     ]);
+    expect(flagsOf(["--cors=http://UI.example:8080/,https://ui.example:443,*"])).toMatchObject({
+      corsOrigins: ["http://ui.example:8080", "https://ui.example", "*"],
+    });
     expect(flagsOf(["--cors=a,,b,", "--log-outputs=stderr,"])).toMatchObject({
       corsOrigins: ["a", "b"],
       logOutputs: ["stderr"],
