@@ -9,6 +9,7 @@ import { logIn } from "./inspect/log.ts";
 import type { Location } from "./inspect/source.ts";
 import { entriesAfter } from "./matching-log.ts";
 import { type Buckets, SnapshotError } from "./snapshot-file.ts";
+import { readStockLog, type StockEntry } from "./stock/log.ts";
 import { readStockState } from "./stock/state.ts";
 import { requireNoV2Keys } from "./stock/v2-keys.ts";
 
@@ -30,18 +31,21 @@ const unusable = (problem: string): SnapshotError =>
  * @throws SnapshotError, BackendError
  */
 export function loggedWritesOf(source: Location, backend: Buckets, flags: LogFlags): readonly LoggedRequest[] {
-  if (flags.applyLog === false) return [];
   if (source.kind === "snapshot") {
-    if (flags.applyLog === undefined && flags.sourceWalDir === undefined) return [];
+    if (!(flags.applyLog ?? flags.sourceWalDir !== undefined)) return [];
     throw new SnapshotError(`--apply-log and --source-wal-dir need a data directory, and ${source.backend} is not one`);
   }
   const member = source.memberDirectory;
   const home = flags.sourceWalDir ?? member;
   const wal = logIn(home);
+  if (flags.applyLog === false) {
+    if (source.kind !== "faultline") requireNoV2Keys(member, readableEntries(wal), flags);
+    return [];
+  }
   if (wal === undefined) throw unusable(`${home} contains no log; give the member's --wal-dir as --source-wal-dir`);
   if (source.kind === "faultline") return writesAfter(backend, { member, wal });
-  const { logged, v2Key } = stockStateOf(backend, { member, wal });
-  requireNoV2Keys(v2Key, flags);
+  const { logged, entries } = stockStateOf(backend, { member, wal });
+  requireNoV2Keys(member, entries, flags);
   return logged;
 }
 
@@ -56,6 +60,17 @@ function stockStateOf(backend: Buckets, directories: Directories): ReturnType<ty
   } catch (error) {
     throw error instanceof SnapshotError ? unusable(error.message) : error;
   }
+}
+
+/** The entries of etcd's log before any damage. The user has given up the others. */
+function readableEntries(wal: string | undefined): readonly StockEntry[] {
+  const entries: StockEntry[] = [];
+  try {
+    if (wal !== undefined) readStockLog(wal, entries);
+  } catch (error) {
+    if (!(error instanceof SnapshotError)) throw error;
+  }
+  return entries;
 }
 
 function writesAfter(backend: Buckets, { member, wal }: Directories): readonly LoggedRequest[] {

@@ -54,7 +54,7 @@ export async function convert(flags: ConvertFlags): Promise<string> {
   try {
     file.checkIntegrity();
     const state = readStockState(file.database, { member: source, wal: stockLogOf(flags, source) });
-    requireNoV2Keys(state.v2Key, flags);
+    requireNoV2Keys(source, state.entries, flags);
     const cluster = flags.initialCluster ?? state.initialCluster;
     const member = memberFlagsOf(flags, state, cluster);
     const walHome = flags.dryRun === true ? undefined : flags.walDir;

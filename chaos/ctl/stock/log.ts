@@ -2,10 +2,10 @@
  * Reads the write-ahead log of a stock etcd. Each record has a length of 8 bytes, and a checksum that continues the one
  * of the record before it.
  */
-import { existsSync, readdirSync, readFileSync } from "node:fs";
+import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { crc32c, hasEmptySector } from "../../../core/index.ts";
-import { ProtoFields } from "../proto-fields.ts";
+import { ProtoError, ProtoFields } from "../proto-fields.ts";
 import { SnapshotError } from "../snapshot-file.ts";
 
 export interface LogPosition {
@@ -65,12 +65,19 @@ export function readStockLog(directory: string, entries: StockEntry[] = []): Sto
 export const paddedHex = (number: number): string => number.toString(16).padStart(16, "0");
 
 /**
- * @param directory the directory `snap`
- * @returns the last Raft snapshot, with the store of API v2 in field 1 and its metadata in field 2; undefined: no such file
+ * @returns the Raft snapshot, with the store of API v2 in field 1 and its metadata in field 2
+ * @throws SnapshotError if the file is damaged
  */
-export function readSnapFile({ snapshot }: StockLog, directory: string): ProtoFields | undefined {
-  const path = join(directory, `${paddedHex(snapshot.term)}-${paddedHex(snapshot.index)}.snap`);
-  return existsSync(path) ? new ProtoFields(readFileSync(path)).message(2) : undefined;
+export function readSnapFile(path: string): ProtoFields {
+  try {
+    const file = new ProtoFields(readFileSync(path));
+    if (file.bytes(2).length > 0 && crc32c(file.bytes(2)) === file.count(1)) return file.message(2);
+  } catch (error) {
+    if (!(error instanceof ProtoError)) throw error;
+  }
+  throw new SnapshotError(
+    `${path} is damaged; use the directory of another member. Or move that file aside, and lose the list of voters and any keys of API v2 in it`,
+  );
 }
 
 function* recordsOf(path: string, isLast: boolean): Generator<ProtoFields> {

@@ -5,14 +5,13 @@
  */
 
 import { existsSync } from "node:fs";
-import { join } from "node:path";
+import { join, resolve } from "node:path";
 import { hashSync } from "@node-rs/bcrypt";
 import { type LoggedRequest, type Request, utf8Decode } from "../../../core/index.ts";
 import { unaryCalls } from "../../../core/wire/calls.ts";
 import { ProtoFields } from "../proto-fields.ts";
 import { type Buckets, SnapshotError } from "../snapshot-file.ts";
-import { headerField, type LogPosition, paddedHex, readStockLog } from "./log.ts";
-import { v2KeyOf } from "./v2-keys.ts";
+import { headerField, type LogPosition, paddedHex, readStockLog, type StockEntry } from "./log.ts";
 import { type StockMember, type StockVoters, votersOf } from "./voters.ts";
 
 export interface StockState extends StockVoters {
@@ -21,14 +20,14 @@ export interface StockState extends StockVoters {
   /** The end of the log. Of two logs, the one with the higher term is newer; in one term, the longer one. */
   readonly last: LogPosition;
   readonly logged: readonly LoggedRequest[];
-  /** One key of API v2, if there are any. */
-  readonly v2Key: string | undefined;
+  /** The whole log. */
+  readonly entries: readonly StockEntry[];
 }
 
 /**
  * The requests include those above the stored commit index, because etcd does not sync that index.
  *
- * @throws SnapshotError if the files are incomplete
+ * @throws SnapshotError if the files are incomplete, or do not belong together
  */
 export function readStockState(
   database: Buckets,
@@ -38,6 +37,19 @@ export function readStockState(
     throw new SnapshotError(`${directories.wal} does not exist; give the --wal-dir of this etcd`);
   const log = readStockLog(directories.wal);
   const { memberId, snapshot, entries } = log;
+  const members = new Map(
+    [...contentOf(database, "members")].map(([id, json]): [bigint, StockMember] => [
+      BigInt(`0x${id}`),
+      JSON.parse(json.toString()),
+    ]),
+  );
+  // The backend has no cluster id. A log in the same directory needs no proof, and may be ahead of the list of members.
+  const isElsewhere = resolve(directories.wal) !== resolve(directories.member, "wal");
+  if (isElsewhere && members.size > 0 && !members.has(memberId)) {
+    throw new SnapshotError(
+      `the log in ${directories.wal} belongs to member ${memberId.toString(16)}, which the backend in ${directories.member} does not list; give the --wal-dir of the same etcd`,
+    );
+  }
   const appliedIndex = Number(contentOf(database, "meta").get("consistent_index")?.readBigUInt64BE() ?? 0);
   const directory = join(directories.member, "snap");
   const received = join(directory, `${paddedHex(snapshot.index)}.snap.db`);
@@ -52,18 +64,12 @@ export function readStockState(
       `the log in ${directories.wal} does not continue the backend; start etcd once and stop it, or restore a snapshot`,
     );
   }
-  const members = new Map(
-    [...contentOf(database, "members")].map(([id, json]): [bigint, StockMember] => [
-      BigInt(`0x${id}`),
-      JSON.parse(json.toString()),
-    ]),
-  );
   return {
     name: members.get(memberId)?.name ?? "",
     ...votersOf(log, { members, appliedIndex, directory }),
     last: entries.findLast(({ index }) => index > snapshot.index) ?? snapshot,
     logged: tail.flatMap(({ isRequest, data }) => (isRequest ? requestsOf(new ProtoFields(data)) : [])),
-    v2Key: v2KeyOf(log, directory),
+    entries,
   };
 }
 

@@ -3,8 +3,10 @@
  * it. The backend's bucket `members` only supplies names and URLs. Up to 3.5, etcd does not rely on that bucket, and it
  * can list members that left long ago, for example those of the cluster whose snapshot was restored.
  */
+import { existsSync } from "node:fs";
+import { join } from "node:path";
 import { ProtoFields } from "../proto-fields.ts";
-import { readSnapFile, type StockEntry, type StockLog } from "./log.ts";
+import { paddedHex, readSnapFile, type StockEntry, type StockLog } from "./log.ts";
 
 /** A member in etcd's JSON. It has a name once it has started. */
 export interface StockMember {
@@ -82,9 +84,9 @@ function snapshotConfiguration(log: StockLog, directory: string): Configuration 
   if (snapshot.index === 0) return new Map();
   let state = snapshot.configuration;
   if (state.all(1).length === 0) {
-    const file = readSnapFile(log, directory);
-    if (file === undefined) return undefined;
-    state = file.message(2).message(1);
+    const path = join(directory, `${paddedHex(snapshot.term)}-${paddedHex(snapshot.index)}.snap`);
+    if (!existsSync(path)) return undefined;
+    state = readSnapFile(path).message(2).message(1);
   }
   const members = (field: number, isVoter: boolean) => state.integers(field).map((id) => [id, { isVoter }] as const);
   return new Map([...members(1, true), ...members(2, false)]);

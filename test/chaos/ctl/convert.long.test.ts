@@ -3,7 +3,7 @@
  */
 
 import { spawnSync } from "node:child_process";
-import { readdirSync, rmSync } from "node:fs";
+import { readdirSync, rmSync, truncateSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { programNamed } from "../../../chaos/cluster/programs.ts";
@@ -95,6 +95,7 @@ describe.skipIf(whyNoStockEtcd !== undefined)("a conversion", () => {
       const backend = join(member.dataDir, "member", "snap", "db");
       for (const words of [
         ["snapshot", "restore", backend, "--skip-hash-check", `--data-dir=${restored}`],
+        ["snapshot", "restore", backend, "--skip-hash-check", "--apply-log=false", `--data-dir=${restored}-alone`],
         ["convert", `--data-dir=${member.dataDir}`],
       ]) {
         const { code, stderr } = await printedBy(() => etcdutl(words));
@@ -105,6 +106,34 @@ describe.skipIf(whyNoStockEtcd !== undefined)("a conversion", () => {
       expect((await printedBy(() => etcdutl(["inspect", "keys", restored]))).stdout).toContain("k5");
     },
   );
+
+  test("refuses the log of another cluster, and names a damaged .snap file", async () => {
+    const stopped = async (): Promise<ClusterMember> => {
+      const member = (await started({ members: 1, flags: ["--snapshot-count=2"] })).member("m1");
+      for (let number = 0; number < 4; number++) await succeed(member, `put k${number} v`);
+      await member.stop();
+      return member;
+    };
+    const [own, other] = await Promise.all([stopped(), stopped()]);
+    const wal = join(other.dataDir, "member", "wal");
+    for (const words of [
+      [
+        "snapshot",
+        "restore",
+        own.dataDir,
+        "--skip-hash-check",
+        `--source-wal-dir=${wal}`,
+        `--data-dir=${own.dataDir}-new`,
+      ],
+      ["convert", `--data-dir=${own.dataDir}`, `--wal-dir=${wal}`],
+    ]) {
+      const stderr = expect.stringMatching(/belongs to member \w+, which the backend in .* does not list/);
+      expect(await printedBy(() => etcdutl(words))).toMatchObject({ code: 1, stderr });
+    }
+    const snap = join(own.dataDir, "member", "snap");
+    for (const name of readdirSync(snap)) if (name.endsWith(".snap")) truncateSync(join(snap, name), 200);
+    expect(await convert(own)).toMatchObject({ code: 1, stderr: expect.stringMatching(/\.snap is damaged; use the/) });
+  });
 
   test("leaves out the members of the cluster whose snapshot etcd restored", async () => {
     const cluster = await started({ members: 3, linkFaults: false });
