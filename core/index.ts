@@ -3,7 +3,7 @@
  */
 export { releaseOf } from "./apply/cluster-version.ts";
 export { decodeCommand, isWrite } from "./apply/command.ts";
-export { storedMembers } from "./apply/membership.ts";
+export { Membership, storedMembers } from "./apply/membership.ts";
 export {
   keyEntryCheck,
   type LoggedRequest,

@@ -25,12 +25,14 @@ export class BackendError extends Error {
   override readonly name = "BackendError";
 }
 
-/** A record or a page of the backend is proven to be damaged. A member repairs that; the message is for the tools. */
+/** A record or a page of the backend is proven to be damaged. A member repairs that; the message is for tools and clients. */
 export class DamagedBackend extends BackendError {
   /** The place and the problem, without a remedy. */
   readonly finding: string;
   constructor(finding: string) {
-    super(`${finding}; start the member, which asks its cluster for an intact copy, or use another member or a backup`);
+    super(
+      `${finding}; use another member, or an earlier snapshot. A member repairs this only while another member is intact`,
+    );
     this.finding = finding;
   }
 }

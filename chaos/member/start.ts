@@ -10,7 +10,7 @@ import type { LmdbBackend } from "./backend.ts";
 import { openDataDirectory } from "./bootstrap/data-directory.ts";
 import { hasIdentity, memberIdFor } from "./bootstrap/identity.ts";
 import { askRunningCluster, joinRunningCluster } from "./bootstrap/join.ts";
-import { type IntactParts, intactParts, repairBackend } from "./bootstrap/repair.ts";
+import { repairBackend } from "./bootstrap/repair.ts";
 import { membersFromSrv } from "./bootstrap/srv-discovery.ts";
 import { openSignedTokens } from "./calls/signed-tokens.ts";
 import type { Environment } from "./flags/flag-sources.ts";
@@ -48,7 +48,6 @@ export async function startMemberProcess(
   const tokens = await openSignedTokens(flags.tokens);
   const serviceManager = await openServiceManager(environment, log);
   const asking = { timeoutMs: askTimeoutMs, dialler };
-  let intact: IntactParts = {};
   const start = async (): Promise<MemberProcess> => {
     const directory = await openDataDirectory(await withDiscovery(flags, log), log, {
       askPeers: (members, own) => askRunningCluster(members, own, asking),
@@ -69,7 +68,6 @@ export async function startMemberProcess(
         clientAddresses,
       });
     } catch (error) {
-      if (error instanceof DamagedBackend) intact = intactParts(directory.backend);
       directory.backend.close();
       directory.lock.release();
       throw error;
@@ -79,7 +77,7 @@ export async function startMemberProcess(
     return await start();
   } catch (damage) {
     if (!(damage instanceof DamagedBackend)) throw damage;
-    await repairBackend({ flags, log, dialler, tlsBySide, damage, intact, signal });
+    await repairBackend({ flags, log, dialler, tlsBySide, damage, signal });
     return start();
   }
 }

@@ -9,7 +9,7 @@
  */
 import { closeSync, fstatSync, openSync, readSync } from "node:fs";
 import { join } from "node:path";
-import { buckets } from "../../../core/index.ts";
+import { type Bucket, buckets } from "../../../core/index.ts";
 import {
   entryFlags,
   entryHeaderBytes,
@@ -32,13 +32,17 @@ class BackendDamage extends Error {
   }
 }
 
-/** Returns the problem, with file and offset; undefined if LMDB can open the backend in that directory. */
-export function problemOfBackend(directory: string): string | undefined {
+/**
+ * Returns the problem, with file and offset; undefined if LMDB can open the backend in that directory.
+ *
+ * @param only checks no more than a reader of these buckets needs
+ */
+export function problemOfBackend(directory: string, only?: readonly Bucket[]): string | undefined {
   const path = join(directory, "data.mdb");
   const handle = openSync(path, "r");
   try {
     // An interrupted first start leaves an empty file.
-    if (fstatSync(handle).size > 0) new Walk(handle).all();
+    if (fstatSync(handle).size > 0) new Walk(handle, only).all();
     return undefined;
   } catch (error) {
     if (error instanceof BackendDamage) return `${path}, ${error.message}`;
@@ -79,6 +83,7 @@ interface Passed {
 
 class Walk {
   readonly #handle: number;
+  readonly #only: readonly Bucket[] | undefined;
   readonly #sizeBytes: number;
   #pageBytes = 0;
   #lastPage = 0;
@@ -89,7 +94,8 @@ class Walk {
   #level = 0;
   readonly #header = Buffer.allocUnsafe(headerBytes);
 
-  constructor(handle: number) {
+  constructor(handle: number, only: readonly Bucket[] | undefined) {
+    this.#only = only;
     this.#handle = handle;
     this.#sizeBytes = fstatSync(handle).size;
   }
@@ -108,7 +114,7 @@ class Walk {
       throw new BackendDamage(this.#sizeBytes, `the file ends here, but its newest commit goes up to offset ${end}`);
     }
     this.#seen = new Uint8Array((filePages >> 3) + 1);
-    this.#tree(meta.free, { inMain: false, kind: numberKeys, offset: meta.offset + 48 });
+    if (this.#only === undefined) this.#tree(meta.free, { inMain: false, kind: numberKeys, offset: meta.offset + 48 });
     this.#tree(meta.main, { inMain: true, kind: 0, offset: meta.offset + 96 });
   }
 
@@ -226,9 +232,11 @@ class Walk {
     }
     // LMDB would create an empty tree in the place of one whose name is damaged.
     const name = bytes.toString("latin1", at + entryHeaderBytes, from);
-    if (!buckets.some((bucket) => name === `${bucket}\0`))
-      throw new BackendDamage(page + at, "a tree with an unknown name");
+    const bucket = buckets.find((each) => name === `${each}\0`);
+    if (bucket === undefined) throw new BackendDamage(page + at, "a tree with an unknown name");
     const tree = treeAt(bytes, from);
+    // A reader opens all buckets, which needs only their kinds.
+    if (this.#only?.includes(bucket) === false && tree.flags === 0) return;
     this.#tree(tree, { inMain: false, kind: 0, offset: page + from });
   }
 

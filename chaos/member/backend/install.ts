@@ -151,6 +151,8 @@ export class Install implements BackendInstall {
   }
 
   #failure(error: unknown): BackendError {
-    return new BackendError(`a copy of the backend could not be written to ${this.#directory}: ${messageOf(error)}`);
+    return new BackendError(`a copy of the backend could not be written to ${this.#directory}: ${messageOf(error)}`, {
+      cause: error,
+    });
   }
 }

@@ -109,7 +109,7 @@ export function openUnchecked(directory: string, { readOnly = false, isNew = fal
     if (error instanceof BackendError) throw error;
     const cause = messageOf(error);
     const remedy = /no space left|quota exceeded/i.test(cause) ? "; free some disk space, then try again" : "";
-    throw new BackendError(`cannot open the backend in ${directory}: ${cause}${remedy}`);
+    throw new BackendError(`cannot open the backend in ${directory}: ${cause}${remedy}`, { cause: error });
   }
 }
 

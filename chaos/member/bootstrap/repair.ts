@@ -2,18 +2,14 @@
  * Runs the repair of a damaged backend (core/storage/backend-repair.ts) before a member starts. Only the peer port is
  * served meanwhile, so no client can see the damaged data.
  */
+import { statSync } from "node:fs";
 import { join } from "node:path";
-import {
-  type Backend,
-  BackendRepair,
-  decodePeerMessage,
-  encodePeerMessage,
-  hexOf,
-  type MemberRecord,
-  storedHistory,
-  storedMembers,
-} from "../../../core/index.ts";
-import { beginReplacement } from "../backend/replace-damaged.ts";
+import { setTimeout as pause } from "node:timers/promises";
+import { BackendRepair, decodePeerMessage, encodePeerMessage, hexOf, type MemberId } from "../../../core/index.ts";
+import { messageOf } from "../../../core/text.ts";
+import { intactParts } from "../backend/intact-parts.ts";
+import { beginReplacement, newestContent } from "../backend/replace-damaged.ts";
+import { isDiskFullError } from "../disk/disk-reserve.ts";
 import { readSegments } from "../disk.ts";
 import type { MemberFlags } from "../flags/flags.ts";
 import type { Log } from "../log/log.ts";
@@ -32,41 +28,25 @@ export interface RepairStart {
   readonly dialler: PeerDialler;
   readonly tlsBySide: TlsBySide;
   readonly damage: DamagedBackend;
-  readonly intact: IntactParts;
   readonly signal: AbortSignal | undefined;
 }
 
 /** Interval of the error about a repair that no member helps with. */
 const reportMs = 10_000;
+/** Pause after an attempt on a full disk. It doubles, because each attempt makes another member send its backend. */
+const retryMs = { first: 1_000, max: 60_000 } as const;
 
 const restoreRemedy =
   "move the data directory aside, then restore it from an exact copy, or from a snapshot (faultline runbook restore-snapshot --print)";
 
-/** What a repair needs of the damaged backend. A part is absent if the damage is in it. */
-export interface IntactParts {
-  readonly members?: readonly MemberRecord[] | undefined;
-  readonly applied?: ReturnType<typeof storedHistory> | undefined;
-}
-
-export function intactParts(backend: Backend): IntactParts {
-  const ifIntact = <Value>(read: (backend: Backend) => Value): Value | undefined => {
-    try {
-      return read(backend);
-    } catch (error) {
-      if (error instanceof DamagedBackend) return undefined;
-      throw error;
-    }
-  };
-  return { members: ifIntact(storedMembers), applied: ifIntact(storedHistory) };
-}
-
 /**
- * Resolves when the backend is replaced. It waits as long as other members are known, because they may return.
+ * Resolves when the backend is replaced. It waits as long as other members are known, because they may return. It also
+ * waits for disk space.
  *
  * @throws BackendError if no other member is known; the reason of the signal after an abort
  */
 export async function repairBackend(start: RepairStart): Promise<void> {
-  const { flags, log, damage } = start;
+  const { flags, log, damage, signal } = start;
   if (flags.forceNewCluster) throw new BackendError(`${damage.finding}; force another member, or ${restoreRemedy}`);
   const memberDirectory = join(flags.dataDirectory, "member");
   const lock = await lockAll(flags, log);
@@ -74,10 +54,22 @@ export async function repairBackend(start: RepairStart): Promise<void> {
     const identity = readIdentity(memberDirectory);
     if (identity === undefined || "problem" in identity) throw damage;
     log.error("the backend is damaged; asking the other members for an intact copy", { error: damage.finding });
-    await fetchBackend(start, identity, memberDirectory);
-    log.warn("replaced the damaged backend; its files are kept as db-N.damaged", {
-      dir: join(memberDirectory, "snap"),
-    });
+    const snap = join(memberDirectory, "snap");
+    const damaged = join(snap, `db-${newestContent(snap)}`);
+    for (let waitMs: number = retryMs.first; ; waitMs = Math.min(2 * waitMs, retryMs.max)) {
+      try {
+        await fetchBackend(start, identity, memberDirectory);
+        break;
+      } catch (error) {
+        if (!isDiskFullError(error)) throw error;
+        const { size } = statSync(join(damaged, "data.mdb"));
+        log.error("waiting for disk space", {
+          error: `${messageOf(error)}; the repair needs about ${size} free bytes, and tries again in ${waitMs / 1_000} s`,
+        });
+        await pause(waitMs, undefined, { signal }).catch(() => signal?.throwIfAborted());
+      }
+    }
+    log.warn("replaced the damaged backend, and kept its files", { dir: `${damaged}.damaged` });
   } finally {
     lock.release();
   }
@@ -85,7 +77,10 @@ export async function repairBackend(start: RepairStart): Promise<void> {
 
 async function fetchBackend(start: RepairStart, identity: StoredIdentity, memberDirectory: string): Promise<void> {
   const { flags, log, damage, signal } = start;
-  const { members = [], applied } = start.intact;
+  const { membership, applied } = intactParts(join(memberDirectory, "snap"));
+  const members = membership?.records ?? [];
+  // After --force-new-cluster, the removed members may still run as a cluster with another history.
+  const mayHelp = (id: MemberId): boolean => membership?.isRemoved(id) !== true;
   const { memberId, clusterId, restoredFrom } = identity;
   const isListed = members.some((record) => record.memberId === memberId);
   const known = isListed ? members : [...identity.members, ...identity.contacts, ...members];
@@ -124,11 +119,11 @@ async function fetchBackend(start: RepairStart, identity: StoredIdentity, member
       reject(
         new BackendError(`${damage.finding}; member ${hexOf(by)} says that this member was removed from the cluster`),
       ),
-    onLink: (id, isConnected) => isConnected && repair.noteMember(id),
+    onLink: (id, isConnected) => isConnected && mayHelp(id) && repair.noteMember(id),
     encode: (message, version) => encodePeerMessage(message, version, undefined, checksum),
     decode: (bytes) => decodePeerMessage(bytes, undefined, checksum),
     problemOf: () => undefined,
-    onMessage: (message) => advance(() => repair.receive(message)),
+    onMessage: (message) => mayHelp(message.from) && advance(() => repair.receive(message)),
     readTimeoutMs: flags.peerTimeouts.readMs,
     writeTimeoutMs: flags.peerTimeouts.writeMs,
   });

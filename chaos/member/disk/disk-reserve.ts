@@ -39,8 +39,8 @@ const checkMs = 250;
 const tryMs = 10_000;
 /** System errors that mean a full disk: no space left, and quota exceeded. Node gives their names, LMDB their numbers. */
 const diskFullCodes: readonly unknown[] = ["ENOSPC", "EDQUOT", constants.errno.ENOSPC, constants.errno.EDQUOT];
-const isDiskFullError = (error: unknown): boolean =>
-  error instanceof Error && "code" in error && diskFullCodes.includes(error.code);
+export const isDiskFullError = (error: unknown): boolean =>
+  error instanceof Error && (("code" in error && diskFullCodes.includes(error.code)) || isDiskFullError(error.cause));
 
 export class DiskReserve {
   readonly #points: FaultPoints;

@@ -18,6 +18,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { problemOfBackend } from "../../../chaos/member/backend/check.ts";
+import { intactParts } from "../../../chaos/member/backend/intact-parts.ts";
 import { openBackend } from "../../../chaos/member/backend.ts";
 import { BackendError, DamagedBackend } from "../../../chaos/member/start-error.ts";
 import { buckets, bytesOfText, textOfBytes } from "../../../core/index.ts";
@@ -200,7 +201,11 @@ describe("a backend's file", () => {
       const directory = directoryWith(bytes);
       const found = problemOfBackend(join(directory, "db-1"));
       if (found === undefined) expectWholeOrDamaged(directory);
-      else refused += 1;
+      else {
+        refused += 1;
+        // A repair reads the intact buckets of this file.
+        expect(intactParts(directory).membership?.records ?? []).toEqual([]);
+      }
       rmSync(directory, { recursive: true });
     }
     expect(refused).toBeGreaterThan(offsets.length / 4);

@@ -1,7 +1,8 @@
 /*
  * Real members with damage in their backends.
  */
-import { existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { spawnSync } from "node:child_process";
+import { cpSync, existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { EtcdClient } from "../../../chaos/client/client.ts";
@@ -9,7 +10,7 @@ import { plainRange } from "../../../chaos/client/plain-range.ts";
 import { run as etcdutl } from "../../../chaos/ctl/etcdutl.ts";
 import { type Answer, utf8Decode, utf8Encode } from "../../../core/index.ts";
 import { printedBy } from "../../kit/printed.ts";
-import { etcdctl, type RealMember, startCluster, whyNoEtcdctl } from "../../kit/real-members.ts";
+import { etcdctl, RealMember, startCluster, whyNoEtcdctl } from "../../kit/real-members.ts";
 import { putOf } from "../../kit/requests.ts";
 import { replyOf } from "./reply.ts";
 
@@ -172,4 +173,47 @@ test("a damaged sole member refuses, each tool fails, and nothing is lost", asyn
   sole.damage("balance=9000", "balance=1000");
   await sole.restart();
   await expectAgreement([sole]);
+});
+
+test("a sole member that once had peers refuses a damaged page, and does not wait for them", async () => {
+  const [first, second] = await machinesOf(2);
+  for (const { member } of [first, second]) await member.end("SIGKILL");
+  const { name, args, logFile } = first.member;
+  const forced = new RealMember({ name, args: [...args, "--force-new-cluster"], logFile: `${logFile}.forced` });
+  onTestFinished(async () => void (await forced.end("SIGKILL")));
+  forced.start();
+  await forced.logged(serves);
+  await forced.end("SIGTERM");
+  const path = join(first.snap, "db-1", "data.mdb");
+  const file = readFileSync(path);
+  const pageBytes = file.readUInt32LE(48);
+  // Each page begins with its number.
+  for (let at = 0; at < file.length; at += pageBytes)
+    if (file.subarray(at, at + pageBytes).includes("balance=1000")) file.writeUInt32LE(0, at);
+  writeFileSync(path, file);
+  second.member.start();
+  first.member.start();
+  expect(await first.member.ended()).toEqual({ exitCode: 1, signal: null });
+  expect(first.member.log).toMatch(/page 0 in the place of page \d+; no other member can send an intact copy/);
+});
+
+test("a repair waits for disk space", async ({ skip }) => {
+  const [first] = await machinesOf(2);
+  await first.member.end("SIGTERM");
+  const saved = join(first.data, "..", "saved");
+  cpSync(first.snap, saved, { recursive: true });
+  skip(
+    spawnSync("mount", ["-t", "tmpfs", "-o", "size=4m", "tmpfs", first.snap]).status !== 0,
+    "nothing can be mounted here",
+  );
+  onTestFinished(() => void spawnSync("umount", ["--lazy", first.snap]));
+  cpSync(saved, first.snap, { recursive: true });
+  first.damage("balance=1000", "balance=9000");
+  const ballast = join(first.snap, "ballast");
+  expect(() => writeFileSync(ballast, new Uint8Array(4 * 1024 * 1024))).toThrow("ENOSPC");
+  const restarted = first.restart();
+  await first.member.logged(/waiting for disk space.*the repair needs about \d+ free bytes/);
+  rmSync(ballast);
+  await restarted;
+  expect(await first.get("account")).toBe("balance=1000");
 });
