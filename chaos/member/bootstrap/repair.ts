@@ -18,7 +18,7 @@ import { PeerNetwork } from "../network.ts";
 import type { PeerDialler } from "../peers/dial.ts";
 import type { TlsBySide } from "../ports/listeners.ts";
 import { Port } from "../ports/port.ts";
-import { BackendError, DamagedBackend, StartError } from "../start-error.ts";
+import { BackendError, type DamagedBackend, StartError } from "../start-error.ts";
 import { lockAll, walDirectoryOf } from "./data-directory.ts";
 import { readIdentity, type StoredIdentity } from "./identity.ts";
 

@@ -115,7 +115,10 @@ function serveCall(
       const sendFrom = (position: number): void => {
         const piece = pieces[position];
         noteProgress();
-        if (piece === undefined) return void socket.end();
+        if (piece === undefined) {
+          socket.end();
+          return;
+        }
         webSocket.send(piece, { binary: false, fin: position === pieces.length - 1 }, (error) => {
           if (error === undefined || error === null) sendFrom(position + 1);
         });
