@@ -17,6 +17,7 @@ import {
 } from "../../scenarios/findings/causes.ts";
 import { keyOfExcused } from "../../scenarios/findings/excused-failures.ts";
 import { knownCausesOf, testedTooLittle } from "../../scenarios/findings/judgement.ts";
+import { doubtsCheck } from "../../scenarios/findings/run-verdict.ts";
 import { doubtsIn } from "../../scenarios/findings/untested.ts";
 import { commandsCheck } from "../../scenarios/folder/run/command-check.ts";
 import { ranCommands, simulatesOwnCore } from "../../scenarios/history/tested.ts";
@@ -198,9 +199,12 @@ export class RunList {
 
   /** A user who has accepted a violation need not hear that it is only suspected. */
   #asAccepted(run: Run): Run {
-    const suspected = doubtsIn(run).flatMap((it) => it.suspected ?? []);
-    if (suspected.length === 0 || run.verdict === "violated") return run;
-    const checks = run.checks.map((it) => (it.name === commandsCheck ? resultOf(it.name, suspected, 1, "") : it));
+    const doubts = doubtsIn(run);
+    const suspected = doubts.flatMap((it) => it.suspected ?? []);
+    if (suspected.length === 0 || suspected.length < doubts.length || run.verdict === "violated") return run;
+    const checks = run.checks
+      .filter(({ name }) => name !== doubtsCheck)
+      .map((it) => (it.name === commandsCheck ? resultOf(it.name, suspected, 1, "") : it));
     const violated: Run = {
       ...run,
       checks,

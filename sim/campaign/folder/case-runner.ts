@@ -69,7 +69,8 @@ export class CaseRunner {
       if (reported === undefined) return;
       const haveAllPassed = Object.values(finished.result.tally?.commands ?? {}).every(({ failed }) => failed === 0);
       const violations = finished.result.checks.flatMap((check) => check.violations);
-      trial.outcome = { holds, violations, haveAllPassed, survey, effort: effortOf(finished) };
+      const isSettled = reported[0]?.result.verdict === "holds";
+      trial.outcome = { holds: holds || isSettled, violations, haveAllPassed, survey, effort: effortOf(finished) };
       if (first.state !== undefined) this.#checkedFor(first.plan).add(first.state, trial, survey?.footprint);
       for (const each of trial.waiting.splice(0)) each.onOutcome(trial.outcome, each === first);
       yield* reported;
@@ -124,8 +125,8 @@ export class CaseRunner {
     for (const key of keysOf(whole.result)) this.#confirmed.add(key);
     for (const { name } of doubtsIn(result)) this.#confirmed.add(name);
     if (whole.result.verdict !== "holds" || result.verdict === "holds") return [whole];
-    // A state does not show that the command has replaced a file safely after its disk error.
-    if (comparesFiles(this.#runs.folder) && doubtsIn(whole.result).length > 0) return [whole];
+    // A state does not show when the command has written a file, so only the whole run can settle a doubt about it.
+    if (result.verdict === "unknown" && doubtsIn(result).some(({ suspected }) => suspected)) return [whole];
     const problem = `the checks pass after this fault, but did not on a copy of its files (${causeOf(result)})`;
     return [
       undecided(whole, `${problem}; they may depend on process ids or times; --verify runs each plan as a whole`),

@@ -168,9 +168,10 @@ function withCopy<Result>(
     { ...parts, setUp, copy },
     options,
     (world): { seen: Result } | { lastWriteNs: number } => {
-      const { ownLoad, copy: own } = world.server;
-      const mayBeOfTime = own && ownLoad instanceof FolderRun && ownLoad.record.suspectsVaryingFile;
-      return mayBeOfTime ? { lastWriteNs: own.lastWriteNs } : { seen: finish(world) };
+      const [{ ownLoad }, lastWriteNs] = [world.server, world.server.copy?.lastWriteNs];
+      const mayBeOfTime =
+        lastWriteNs !== undefined && ownLoad instanceof FolderRun && ownLoad.record.suspectsVaryingFile;
+      return mayBeOfTime ? { lastWriteNs } : { seen: finish(world) };
     },
   );
   if ("seen" in first) return first.seen;

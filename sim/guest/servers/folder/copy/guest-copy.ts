@@ -32,7 +32,7 @@ export interface CopySource extends Territory {
 /** A run without faults. */
 export interface Recording extends Reference, Changes {
   /** As in a {@link GuestCopy}. */
-  readonly lastWriteNs: number;
+  readonly lastWriteNs: number | undefined;
 }
 
 /** What a run knows about its copy. */
@@ -50,8 +50,8 @@ export interface CopyParts {
 export class GuestCopy {
   /** Defined after the comparison, if the run is its own reference. */
   recorded: Recording | undefined;
-  /** The wall clock at the last write to a file. */
-  lastWriteNs = 0;
+  /** The wall clock at the last write to a file. A run that begins at a crash state has none. */
+  lastWriteNs: number | undefined;
   readonly #parts: CopyParts;
   readonly #machine: Machine;
   readonly #publications = new Publications();
