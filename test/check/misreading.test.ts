@@ -204,23 +204,25 @@ describe("a damaged line of a log", () => {
   const start = ["0 :invoke :write 1", "0 :ok :write 1", "1 :invoke :read nil", "1 :ok :read 1", "1 :invoke :read nil"];
   const checkLines = (...lines: string[]) => check(`${[...start, ...lines].join("\n")}\n`);
 
-  test.each(["1 ok :read 2", "1 :okay :read 2", "1:ok :read 2", "1 :ok", "INFO jepsen.util - 1 ok read 2"])(
-    "%j may be the answer of an open call, so the history is unknown",
-    (line) =>
-      expect(checkLines(line)).toMatchObject({
-        verdict: "unknown",
-        detail: expect.stringMatching(/line 6 .* call in line 5; write it as "1 :ok :read VALUE"/),
-      }),
+  test.each([
+    ...["1 ok :read 2", "1 :okay :read 2", "1:ok :read 2", "1 :ok", "INFO jepsen.util - 1 ok read 2"],
+    ...["1, :ok, :read, 2", "[1 :ok :read 2]", ":ok :read 2"],
+  ])("%j may be the answer of an open call, so the history is unknown", (line) =>
+    expect(checkLines(line)).toMatchObject({
+      verdict: "unknown",
+      detail: expect.stringMatching(/line 6 .* call in line 5; write it as "1 :ok :read VALUE"/),
+    }),
   );
 
-  test("is no doubt if the call gets its answer, or if the line is of no open call", () => {
-    expect(checkLines("1 node is down", "1 :ok :read 1").verdict).toBe("holds");
+  test("is no doubt if the call gets its answer, or if the line has no part of an event", () => {
+    expect(checkLines("1 :ok", "1 :ok :read 1").verdict).toBe("holds");
     expect(checkLines("2 nodes are down", "12:00:01,001 INFO worker 1 is waiting").verdict).toBe("holds");
   });
 
   test("does not hide a violation, and a damaged call is refused", () => {
     expect(checkLines("1 ok :read 1", "2 :invoke :read nil", "2 :ok :read nil").verdict).toBe("violated");
     expect(() => checkLines("0 invoke :write 2", "0 ok :write 2", "1 :ok :read 2")).toThrow("line 6");
+    expect(() => checkLines("[0 :invoke :write 2]", "[0 :ok :write 2]", "1 :ok :read 2")).toThrow("line 6");
   });
 });
 
@@ -240,6 +242,26 @@ describe("what an event leaves out is no claim", () => {
       verdict: "unknown",
       detail: expect.stringContaining("1 answered read has no"),
     }),
+  );
+
+  test.each([
+    ["1", "unknown", "line 4 has no line end"],
+    ["1\n", "violated", ""],
+    ["nil", "violated", ""],
+    ["12", "holds", ""],
+  ])("a log that ends with the value %j is %s", (end, verdict, detail) =>
+    expect(check(`0 :invoke :write 12\n0 :ok :write 12\n1 :invoke :read nil\n1 :ok :read ${end}`)).toMatchObject({
+      verdict,
+      detail: expect.stringContaining(detail),
+    }),
+  );
+
+  test.each([
+    ["", "unknown"],
+    [" nil", "violated"],
+    [" 5", "holds"],
+  ])("a read of 5 after a write with the value %j is %s", (value, verdict) =>
+    expect(check(`0 :invoke :write${value}\n0 :ok :write\n1 :invoke :read\n1 :ok :read 5\n`).verdict).toBe(verdict),
   );
 
   test("such a read changes no other verdict", () => {

@@ -44,6 +44,9 @@ test.each([
   ["an unanswered push with an effect", [push(1, 0, { status: "unknown" }), take(1)], "holds"],
   ["a failed push with an effect", [push(1, 0, { status: "fail" }), take(1)], "violated"],
   ["an item of another key", [push(1, 0, { key: "a" }), take(1, { key: "b" })], "violated"],
+  ["an answer without an output", [push(1, 0), take(undefined)], "unknown"],
+  ["the output null", [push(1, 0), take(null)], "violated"],
+  ["swapped items before a missing output", [...swapped, take(undefined, { call: 10, ret: 11 })], "violated"],
   ["no output that could be wrong", [push(1, 0)], "unknown"],
 ])("a queue with %s: %$", (_, calls, verdict) => {
   expect(checkHistory(calls, { model }).verdict).toBe(verdict);

@@ -65,9 +65,9 @@ describe("values are compared as Clojure compares them", () => {
   });
 });
 
-test("a log without a last line end is checked, with a warning", () => {
+test("a log without a last line end is checked, but its last value proves nothing", () => {
   const text = "0 :invoke :write 12\n0 :ok :write 12\n1 :invoke :read nil\n1 :ok :read 1";
-  expect(check(text)).toMatchObject({ verdict: "violated", missing: [expect.stringContaining("end after line 4")] });
+  expect(check(text)).toMatchObject({ verdict: "unknown", missing: [expect.stringContaining("end after line 4")] });
   expect(check(`${text}2\n`)).toMatchObject({ verdict: "holds", missing: [] });
 });
 

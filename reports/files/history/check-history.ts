@@ -3,6 +3,7 @@
  * checks that it has data for.
  */
 
+import { counted } from "../../../core/text.ts";
 import { checksByNames } from "../../../scenarios/check/all.ts";
 import { checkRun, checkRunOfCore, runBudget } from "../../../scenarios/check/check-run.ts";
 import { CheckContext, defaultCheckOptions } from "../../../scenarios/check/context.ts";
@@ -12,6 +13,7 @@ import type { FormatName, ParsedHistory } from "../../../scenarios/check/formats
 import { isModelCall, type RecordedCall } from "../../../scenarios/check/formats/model-calls.ts";
 import { withLostWritesFirst } from "../../../scenarios/check/guarantees/lost-writes.ts";
 import { checkJepsen, initialValueOf, type JepsenHistory } from "../../../scenarios/check/jepsen/jepsen.ts";
+import { type Omission, unlessOmitted } from "../../../scenarios/check/jepsen/omissions.ts";
 import type { Workload } from "../../../scenarios/check/jepsen/workload.ts";
 import {
   type CheckResult,
@@ -214,17 +216,35 @@ function withModel(
   if (model === undefined) return results;
   if (contents.type === "jepsen")
     throw new UsageError(`${name} was read as a workload of Jepsen; give readHistory the option forModel: true`);
-  const calls = callsOf(new CheckContext(contents.events, defaultCheckOptions, { steps }).history, modelWorkload);
-  if (calls.calls.length === 0)
-    throw new UsageError(
-      `${name} has no calls of a model; leave out the model, or see the format calls in histories.md`,
-    );
+  const { events, withoutOutput = [], omissions = [] } = contents;
+  const checkWithout = (unanswered: readonly number[]): CheckResult => {
+    const ids = new Set(unanswered);
+    const rest = events.filter((it) => it.type !== "return" || !ids.has(it.id));
+    const calls = callsOf(new CheckContext(rest, defaultCheckOptions, { steps }).history, modelWorkload);
+    if (calls.calls.length === 0)
+      throw new UsageError(
+        `${name} has no calls of a model; leave out the model, or see the format calls in histories.md`,
+      );
+    return resultOfJudgement(modelWorkload.name, checkWithinLimits(name, calls, model, steps));
+  };
   try {
-    const own = resultOfJudgement(modelWorkload.name, checkWithinLimits(name, calls, model, steps));
+    const omissionsOf = () => [...missingOutputs(events, new Set(withoutOutput), model), ...omissions];
+    const own = unlessOmitted(checkWithout([]), omissionsOf, checkWithout);
     return [own, ...results.filter((result) => result.name !== own.name)];
   } catch (cause) {
     throw cause instanceof TypeError ? new UsageError(`${name}: ${cause.message}`, { cause }) : cause;
   }
+}
+
+/** The model looks only at the outputs of the calls that have `allows`. */
+function missingOutputs(events: readonly HistoryEvent[], ids: ReadonlySet<number>, model: HistoryModel): Omission[] {
+  const calls = events.flatMap((it) =>
+    it.type === "call" && ids.has(it.id) && it.operation.op === "invoke" && model.calls[it.operation.name]?.allows
+      ? it.id
+      : [],
+  );
+  const lack = `${counted(calls.length, "answered call has", "answered calls have")} no output, such as call ${calls[0]}`;
+  return [{ calls, text: `${lack}, and the history is violated if that means null; record each output, also null` }];
 }
 
 function initialOf(history: JepsenHistory, { initialValue }: CheckOptions): number | undefined {

@@ -6,6 +6,7 @@ export { readDecoded, textBytesMax, utf16Order } from "../../../core/wire/text-f
 
 import type { HistoryEvent } from "../../history/history.ts";
 import type { JepsenHistory } from "../jepsen/jepsen.ts";
+import type { Omission } from "../jepsen/omissions.ts";
 
 export type FormatName = "faultline" | "kv-jsonl" | "jepsen" | "etcd-robustness" | "calls";
 export const formatNames: readonly FormatName[] = ["faultline", "kv-jsonl", "jepsen", "etcd-robustness", "calls"];
@@ -22,5 +23,9 @@ export type ParsedHistory =
       readonly type: "events";
       readonly events: readonly HistoryEvent[];
       readonly lacks?: readonly string[];
+      /** For the calls of a model: the ids of those whose answer has no output at all. */
+      readonly withoutOutput?: readonly number[];
+      /** For those of a log. It has the ids of the calls. */
+      readonly omissions?: readonly Omission[];
     } & Partial<Pick<JepsenHistory, "otherLines" | "openLine" | "damagedLine">>)
   | JepsenHistory;

@@ -16,7 +16,7 @@ export interface RecordedCall {
   readonly name: string;
   /** Each key is an object of its own. Absent in all calls: there is one object. */
   readonly key?: string;
-  /** Both are JSON. Absent: null. */
+  /** Both are JSON. Absent: null, but no violation may depend on an absent output. */
   readonly input?: unknown;
   readonly output?: unknown;
   /** The times of the call and of its answer, from one clock and in any unit. Only the status "ok" needs `ret`. */
@@ -36,6 +36,8 @@ export const isModelCall = (first: Fields): boolean =>
 
 /** The id of a call is its line. */
 export class ModelCalls {
+  /** The ids of the answered calls without the field `output`. */
+  readonly withoutOutput: number[] = [];
   readonly #events: TimedEvent[] = [];
   #lastId = 0;
   #hasKeys: boolean | undefined;
@@ -76,6 +78,7 @@ export class ModelCalls {
       throw new FormatError(line, `"status" to be ok, unknown or fail, got ${describeValue(status)}`);
     const ret = timeOf(read, "ret");
     if (ret < call) throw new FormatError(line, `"ret" (${ret}) not to be before "call" (${call})`);
+    if (!("output" in fields)) this.withoutOutput.push(id);
     this.#at(ret, foreignAnswer(id, client, { op: "invoke", output, writes: true }));
   }
 

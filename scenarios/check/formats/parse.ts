@@ -8,6 +8,7 @@ import { type Fields, JsonRecords, type JsonSink } from "../../history/text/json
 import { FormatError, type RecordReader, shorten, TextFeed, UnreadableHistory } from "../../history/text/records.ts";
 import { JepsenCalls } from "../jepsen/calls.ts";
 import { EdnEvents, eventExample, isJepsenObject, jsonEvents, LogEvents } from "../jepsen/events.ts";
+import { ofCut } from "../jepsen/omissions.ts";
 import { type Workload, workloadOf } from "../jepsen/workload.ts";
 import { eventOf } from "./faultline.ts";
 import { type FormatName, formatNames, type ParsedHistory } from "./format.ts";
@@ -109,7 +110,7 @@ export class HistoryParser {
       }
       case "calls": {
         const calls = new ModelCalls();
-        this.#contents = () => ({ type: "events", events: calls.events() });
+        this.#contents = () => ({ type: "events", events: calls.events(), withoutOutput: calls.withoutOutput });
         return (fields, line) => calls.add(fields, line);
       }
       case "jepsen": {
@@ -133,7 +134,9 @@ export class HistoryParser {
     if (this.#isForModel) {
       const events = modelEventsOf(calls);
       this.format = "calls";
-      return { type: "events", events, ...ofLog };
+      const idsOf = (indexes: readonly number[]): number[] => indexes.map((it) => calls.id(it));
+      const omissions = ofCut(calls).map((it) => ({ ...it, calls: idsOf(it.calls) }));
+      return { type: "events", events, withoutOutput: idsOf(calls.withoutValue), omissions, ...ofLog };
     }
     const workload = workloadOf(calls, this.#workload);
     return { type: "jepsen", calls, workload, otherLines: 0, ...ofLog };

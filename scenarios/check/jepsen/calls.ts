@@ -24,6 +24,8 @@ export interface JepsenEvent {
   readonly value: EdnValue;
   /** The event has no value at all, so `value` is nil. */
   readonly lacksValue: boolean;
+  /** The file ends within its value, or just after it. */
+  readonly mayBeCut?: boolean;
   readonly timeNs: number | undefined;
   /** The field `:final?`, which marks the reads at the end of a test. */
   readonly isFinal: boolean;
@@ -81,6 +83,10 @@ export class JepsenCalls {
   readonly finals = new Set<number>();
   /** The calls whose answer has no value at all. */
   readonly withoutValue: number[] = [];
+  /** The calls whose `:invoke` has none. */
+  readonly withoutRequest: number[] = [];
+  /** The call whose answer may be the beginning of a longer one. */
+  cutAnswer: number | undefined;
   /** The last event of the nemesis, until its result follows. */
   #nemesisCall: Pick<JepsenEvent, "f" | "process"> | undefined;
   readonly #nemesisNames: readonly EdnValue[];
@@ -127,6 +133,7 @@ export class JepsenCalls {
       const row = open * rowLength;
       this.#rows[row + column.answer] = event.value;
       if (event.lacksValue && type === "ok") this.withoutValue.push(open);
+      if (event.mayBeCut && type === "ok") this.cutAnswer = open;
       if (this.key(open) === nil) this.#rows[row + column.key] = event.key;
       this.#rows[row + column.outcome] = outcomes.indexOf(type);
       this.#rows[row + column.ret] = position;
@@ -156,12 +163,6 @@ export class JepsenCalls {
   call = (index: number): number => this.#cell(index, column.call);
   /** The position of the return; `never` unless the outcome is "ok". */
   ret = (index: number): number => (this.outcome(index) === "ok" ? this.#cell(index, column.ret) : never);
-
-  /** The call of that process that has no return yet. */
-  openCallOf(process: EdnValue): number | undefined {
-    const open = this.#open.get(process) ?? -1;
-    return open < 0 ? undefined : open;
-  }
 
   /** During the work, these answered calls have an unknown outcome. */
   whileUnanswered<Result>(indexes: readonly number[], work: () => Result): Result {
@@ -312,6 +313,7 @@ export class JepsenCalls {
     rows[row + column.request] = event.value;
     rows[row + column.call] = position;
     rows[row + callMsColumn] = this.#msOf(event);
+    if (event.lacksValue) this.withoutRequest.push(this.length);
     this.#open.set(event.process, this.length++);
   }
 

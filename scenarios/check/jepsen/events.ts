@@ -2,7 +2,6 @@
  * Reads the events of a Jepsen history in its three spellings: EDN maps (history.edn), JSON objects (history.json), and
  * lines "process :type :operation value" (history.txt, jepsen.log).
  */
-import { counted } from "../../../core/text.ts";
 import { EdnReader, endOfText } from "../../history/text/edn-reader.ts";
 import { type EdnValue, nil } from "../../history/text/edn-values.ts";
 import { type Fields, type JsonSink, withExactIntegers } from "../../history/text/json-records.ts";
@@ -167,10 +166,11 @@ export class EdnEvents implements RecordReader {
 
 /** The process can follow a date and the name of the logger. The value can be followed by an error, or be one. */
 const eventLine = /(?:^|[ \t\uFEFF])(\d+|:[\w-]+)[ \t]+:(invoke|ok|fail|info)[ \t]+(:[^\s]+)/;
-/** A process at the start of the line or after Jepsen's logger, or before a word that an event has. */
-const eventStart =
-  /(?:^\s*|jepsen\.(?:util|print)\W+)(\d+|:[\w-]+)(?:\s|:\D|$)|[ \t](\d+)[ \t]*(?::[a-z]|[ \t](?:ok|fail|info)\b)/;
-const damagedCall = /(?:^|[ \t])\d+(?:[ \t]*:invoke\b|[ \t]+invoke[ \t]*:)/;
+/** The type of an event, or a process before a keyword or before a type that lacks its colon. */
+const partOfEvent = /:(?:invoke|ok|fail|info)(?![\w-])|\d[\s,]*:[a-z]|\d[\s,]+(?:ok|fail|info)\b/;
+const damagedCall = /(?:^|[\s[(])\d+(?:[\s,]*:invoke(?![\w-])|[\s,]+invoke[\s,]*:)/;
+/** No longer value begins with one that ends like this. */
+const endOfValue = /(?:[\s\])}"]|\snil)$/;
 /** Jepsen logs this at the start of each test. */
 const testStart = /jepsen\.core\b.{0,3} Running test\b/;
 
@@ -181,8 +181,8 @@ export class LogEvents implements RecordReader {
   otherLines = 0;
   /** The last line, if it has an event but no line end. Its value may be the beginning of a longer one. */
   openLine: number | undefined;
-  /** For each call: the last skipped line that began like an event of its process while it was open. */
-  readonly #damaged = new Map<number, { readonly line: number; readonly text: string }>();
+  /** The last skipped line that has a part of an event. */
+  #damaged: { readonly line: number; readonly text: string } | undefined;
   readonly #calls: JepsenCalls;
   readonly #reader: EdnReader;
 
@@ -234,19 +234,20 @@ export class LogEvents implements RecordReader {
       key: nil,
       value: value ?? nil,
       lacksValue: value === undefined,
+      mayBeCut: mayBeCut && reader.at === text.length && !endOfValue.test(text),
       timeNs: undefined,
       isFinal: false,
     });
   }
 
-  /** A skipped line cannot have been the answer of a call that has got one later. */
+  /** Such a line matters only if an earlier call never returns. */
   damagedLine(): string | undefined {
-    const [first, ...others] = [...this.#damaged].filter(([call]) => this.#calls.outcome(call) === "open");
-    if (first === undefined) return undefined;
-    const [call, { line, text }] = first;
-    const more = others.length === 0 ? "" : `, like ${counted(others.length, "further line")},`;
-    const form = `${this.#calls.values.text(this.#calls.process(call))} :ok :${this.#calls.name(call)} VALUE`;
-    return `line ${line} (${text})${more} may be the answer to the call in ${this.#calls.place(call)}; write it as "${form}", or remove it`;
+    if (this.#damaged === undefined) return undefined;
+    const [calls, { line, text }] = [this.#calls, this.#damaged];
+    const call = calls.find((it) => calls.outcome(it) === "open" && calls.line(it) < line);
+    if (call === undefined) return undefined;
+    const form = `${calls.values.text(calls.process(call))} :ok :${calls.name(call)} VALUE`;
+    return `line ${line} (${text}) may be the answer to the call in ${calls.place(call)}; write it as "${form}", or remove it`;
   }
 
   #processOf(name: string): EdnValue {
@@ -265,10 +266,8 @@ export class LogEvents implements RecordReader {
       );
     }
     this.otherLines++;
-    const name = eventStart.exec(text)?.slice(1).find(Boolean);
-    const open = name === undefined ? undefined : this.#calls.openCallOf(this.#processOf(name));
-    if (open !== undefined) this.#damaged.set(open, { line: this.line, text: shorten(text.trim()) });
     // Without a lost write, a correct read of its value would be a violation.
-    else if (damagedCall.test(text)) throw new FormatError(this.line, `${eventExample}, got ${shorten(text)}`);
+    if (damagedCall.test(text)) throw new FormatError(this.line, `${eventExample}, got ${shorten(text)}`);
+    if (partOfEvent.test(text)) this.#damaged = { line: this.line, text: shorten(text.trim()) };
   }
 }

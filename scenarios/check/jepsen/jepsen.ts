@@ -3,15 +3,15 @@
  */
 
 import { unreachable } from "../../../core/index.ts";
-import { counted } from "../../../core/text.ts";
 import { never } from "../../history/operations.ts";
 import { EdnReader, endOfText } from "../../history/text/edn-reader.ts";
 import { type EdnValue, nil } from "../../history/text/edn-values.ts";
 import { FormatError, shorten } from "../../history/text/records.ts";
 import type { LevelName } from "../../workload/transactions/isolation/levels.ts";
-import { type CheckResult, lackingResult, noAnswerText, unknownResult } from "../verdict.ts";
+import { type CheckResult, lackingResult, noAnswerText } from "../verdict.ts";
 import type { JepsenCalls } from "./calls.ts";
 import { checkMutex } from "./mutex.ts";
+import { omissionsIn, unlessOmitted } from "./omissions.ts";
 import { checkRegisters } from "./registers.ts";
 import { checkSets } from "./sets.ts";
 import { checkBank, checkCounter, integerOf } from "./sums.ts";
@@ -39,19 +39,14 @@ interface JepsenOptions {
   readonly allowNegativeBalances?: boolean | undefined;
 }
 
-/** Some writers leave out nil, and others also 0 or the empty text. So no violation may depend on a read without a value. */
 export function checkJepsen(history: JepsenHistory, options: JepsenOptions, stepsMax: number): CheckResult {
   const { calls } = history;
   const check = (): CheckResult => checkAsRead(history, options, stepsMax);
-  const result = check();
-  const reads = result.verdict === "violated" ? calls.withoutValue.filter(readTestOf(calls)) : [];
-  const [first] = reads;
-  if (first === undefined) return result;
-  const without = calls.whileUnanswered(reads, check);
-  if (without.verdict === "violated") return without;
-  const lack = `${counted(reads.length, "answered read has", "answered reads have")} no value, first in ${calls.place(first, "return")}`;
-  const remedy = "write the value of each read, and nil or null if it has found nothing";
-  return unknownResult(result.name, result.judged, `${lack}, and the history is violated if that means nil; ${remedy}`);
+  return unlessOmitted(
+    check(),
+    () => omissionsIn(calls),
+    (unsure) => calls.whileUnanswered(unsure, check),
+  );
 }
 
 function checkAsRead(history: JepsenHistory, options: JepsenOptions, stepsMax: number): CheckResult {
