@@ -98,10 +98,7 @@ export class KnownFailures {
 
   /** The files of {@link keepOriginal}, sorted. */
   originals(name: string): string[] {
-    return readdirSync(this.directoryOf(name))
-      .filter((file) => /^original-[0-9a-f]+\.json$/.test(file))
-      .sort()
-      .map((file) => join(this.directoryOf(name), file));
+    return originalsIn(this.directoryOf(name));
   }
 
   /** Makes the smallest plan of each failure its plan.json, and deletes the others except one original for each cause. */
@@ -131,6 +128,13 @@ export class KnownFailures {
       .sort((a, b) => a.bytes - b.bytes);
   }
 }
+
+/** The plans from before shrinking in the directory of one failure, sorted. */
+export const originalsIn = (directory: string): string[] =>
+  readdirSync(directory)
+    .filter((file) => /^original-[0-9a-f]+\.json$/.test(file))
+    .sort()
+    .map((file) => join(directory, file));
 
 const hashLength = 16;
 const hashOf = (text: string): string => createHash("sha256").update(text).digest("hex").slice(0, hashLength);

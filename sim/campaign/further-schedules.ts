@@ -55,14 +55,25 @@ export async function runKeptPlan<Aborted extends undefined>(
 
 /**
  * Another seed gives other delays and another first leader. `rescheduled` keeps that leader, and moves the plan against the
- * timers of the nodes.
+ * timers of the nodes. Every other schedule also moves the faults against the calls.
  */
 function* furtherSchedulesOf(plan: Plan): Generator<Plan> {
   const random = new SimRandom(plan.seed).fork("schedules");
   for (let round = 1; ; round++) {
     const reseeded = { ...plan, seed: (plan.seed + round) % 2 ** 32 };
     const ofFolder = atNeighbouringPoints(plan, round);
-    if (ofFolder === undefined) yield round % 4 === 0 ? rescheduled(plan, random) : reseeded;
-    else yield* round % 2 === 0 ? [...ofFolder, reseeded] : ofFolder;
+    if (ofFolder !== undefined) yield* round % 2 === 0 ? [...ofFolder, reseeded] : ofFolder;
+    else if (round % 2 === 1) yield withMovedFaults(reseeded, shiftsMs[(round - 1) / 2] ?? 0);
+    else yield round % 4 === 0 ? rescheduled(plan, random) : reseeded;
   }
+}
+
+/** Shrinking leaves a fault just after the call that it must hit, and most edits make that call slower. */
+const shiftsMs = [2, 1, 4, -1, 8, 3, 16, -2, 6, 32, 12, -4, 64, 24, -16, 128];
+
+/** The faults keep their order, and stay before the healing. */
+function withMovedFaults(plan: Plan, byMs: number): Plan {
+  const lastMs = plan.phases.safetyMs - 1;
+  const movedMs = (atMs: number): number => (atMs > lastMs ? atMs : Math.max(0, Math.min(atMs + byMs, lastMs)));
+  return { ...plan, faults: plan.faults.map((it) => ({ ...it, atMs: movedMs(it.atMs) })) };
 }

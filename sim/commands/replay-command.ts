@@ -2,7 +2,7 @@
  * `faultline replay` runs a plan again: completely, up to a given time, or twice side by side.
  */
 
-import { existsSync } from "node:fs";
+import { existsSync, statSync } from "node:fs";
 import inspector from "node:inspector";
 import { join } from "node:path";
 import { Option } from "commander";
@@ -16,6 +16,7 @@ import { afterVerdict, exitCodes, UsageError } from "../../reports/exit-code.ts"
 import { linesOfRun } from "../../reports/explain/run-text.ts";
 import { row, shown } from "../../reports/explain/screen.ts";
 import { exitCodeOfVerdict, jsonOfRun } from "../../reports/explain/verdict.ts";
+import { originalsIn } from "../../reports/files/known-failures.ts";
 import { isWithin, replaceTextFile } from "../../reports/files/output.ts";
 import { readPlanFile } from "../../reports/files/plan-file.ts";
 import { summaryOf } from "../../reports/files/run-directory.ts";
@@ -126,11 +127,7 @@ async function replay(path: string, flags: Flags): Promise<number> {
     ]);
     throw new UsageError(`--seed: replay runs a saved plan, which has its own seed. To repeat a seed, run: ${command}`);
   }
-  const given = readPlan(path);
-  const isRecorded = flags.build === "recorded";
-  const plan = isRecorded
-    ? readWithRecordedBuilds(path)
-    : await withPresentBuilds(given, flags.target, readPlanFile(path).recorded.projectFiles);
+  const plan = await planAt(path, flags);
   if (isGuestPlan(plan)) warnOfWithoutInvariants(flags);
   const mode = { verify: flags.verify === true, invariants: flags.withoutInvariants !== true };
   const inspect = inspectionOf(plan, flags, mode);
@@ -144,6 +141,13 @@ async function replay(path: string, flags: Flags): Promise<number> {
   // The trace of Faultline's core has checked its invariants. After --attach, the user has asked for the end.
   if (!isGuestPlan(plan) || flags.attach) return code ?? exitCodes.passed;
   return checkUntil(path, plan, flags, mode);
+}
+
+async function planAt(path: string, { build, target }: Flags): Promise<AnyPlan> {
+  const given = readPlan(path);
+  return build === "recorded"
+    ? readWithRecordedBuilds(path)
+    : withPresentBuilds(given, target, readPlanFile(path).recorded.projectFiles);
 }
 
 /** A run that is stopped can show a violation, but it cannot hold. */
@@ -161,9 +165,9 @@ async function checkUntil(path: string, plan: AnyPlan, flags: Flags, mode: RunMo
 const repeatOf = (path: string, { repeatAs, target, build }: Flags, mode: RunMode): string =>
   repeatAs ?? `${replayLine(path, mode, target)}${build === "recorded" ? " --build recorded" : ""}`;
 
-async function replayWhole(path: string, plan: AnyPlan, flags: Flags, mode: RunMode): Promise<number> {
+async function replayWhole(given: string, smallest: AnyPlan, flags: Flags, mode: RunMode): Promise<number> {
   const progress = new Progress();
-  const ran = await runPlan(path, plan, { flags, mode, progress });
+  const { path, plan, ran } = await runWithOriginals(given, smallest, { flags, mode, progress });
   const usual = join(flags.out, `${runNameOf(ran)}-replay`);
   // The report of this replay must not replace the files that it has read.
   const directory = isWithin(path, usual) ? `${usual}-2` : usual;
@@ -197,6 +201,20 @@ interface Replay {
   readonly flags: Flags;
   readonly mode: RunMode;
   readonly progress: Progress;
+}
+
+/** The directory of a known failure also has plans from before shrinking. Returns the first plan that fails, or else the given one. */
+async function runWithOriginals(path: string, plan: AnyPlan, replay: Replay) {
+  const ran = await runPlan(path, plan, replay);
+  const goesOn = !isFailure(ran) && !usesInspector(plan, replay.flags) && statSync(path).isDirectory();
+  let { schedules = 1 } = ran;
+  for (const file of goesOn ? originalsIn(path) : []) {
+    const original = await planAt(file, replay.flags);
+    const other = await runPlan(file, original, replay);
+    if (isFailure(other)) return { path: file, plan: original, ran: other };
+    schedules += other.schedules ?? 1;
+  }
+  return { path, plan, ran: schedules === 1 ? ran : { ...ran, schedules } };
 }
 
 async function runPlan(path: string, plan: AnyPlan, { flags, mode, progress }: Replay): Promise<RunResult<AnyPlan>> {

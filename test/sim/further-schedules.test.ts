@@ -65,3 +65,15 @@ test("the fault of a folder moves to the neighbouring points", async () => {
   const points = plans.map((each) => ("commands" in each ? each.commands?.pointFaults[0]?.point : undefined));
   expect(points.slice(0, 6)).toEqual([2, 3, 1, 4, 2, 5]);
 });
+
+test("some schedules move a fault against the calls, in both directions and never into the healing", async () => {
+  const { safetyMs } = plan.phases;
+  const fault = { fault: "killAll", powerLoss: true } as const;
+  const { plans } = await replayed({ ...plan, faults: [100, safetyMs - 1].map((atMs) => ({ atMs, fault })) }, [
+    "holds",
+  ]);
+  const firstCallMs = ({ clients }: Plan): number => clients[0]?.calls[0]?.atMs ?? Number.NaN;
+  const shifts = (plans as Plan[]).map((it) => Number(it.faults[0]?.atMs) - 100 - firstCallMs(it) + firstCallMs(plan));
+  expect(shifts).toEqual(expect.arrayContaining([-1, 0, 1, 2, 8, 64]));
+  for (const { faults, phases } of plans as Plan[]) expect(faults[1]?.atMs).toBeLessThan(phases.safetyMs);
+});

@@ -124,6 +124,16 @@ test("the manual's test fails after the edit, and passes after the repair", asyn
   expect(run).toMatchObject({ schedules: 33, report: undefined, history: expect.arrayContaining([expect.anything()]) });
 });
 
+test("the replay of a known failure also tries its original plan", () => {
+  const { cwd, faultline } = project();
+  const file = join(cwd, "known/lost/plan.json");
+  const original = readFileSync(file, "utf8");
+  writeFileSync(join(cwd, "known/lost/original-ab.json"), original);
+  const harmless = { ...JSON.parse(original), faults: [] };
+  writeFileSync(file, JSON.stringify(harmless));
+  expect(faultline("replay known/lost")).toMatchObject({ status: 1, stderr: expect.stringContaining("original-ab") });
+});
+
 test("a replay without a plan is an error, and no test that passes", async () => {
   await expect(replayKnown(temporaryFolder())).rejects.toThrow("has no known failure");
   await expect(replayPlan(join(temporaryFolder(), "none.json"))).rejects.toThrow("none.json does not exist");
