@@ -66,14 +66,14 @@ function hasTriedAgain({ key, lease, instance }: LeasedKey, leases: Leases): boo
   );
 }
 
-export function staleRenewals({ activity: { leases, disturbances }, instances, nowMs }: Evidence): Concern[] {
+/** No program means to renew a lease that is gone. So this rule needs no fault, and no run without faults excuses it. */
+export function staleRenewals({ activity: { leases }, instances, nowMs }: Evidence): Concern[] {
   return [...leases.all.values()].flatMap((lease): Concern[] => {
     const [told, ...later] = lease.staleRenewals;
     const last = later.at(-1);
     const instance = told?.instance;
     if (told === undefined || last === undefined || instance === undefined || !instances.includes(instance)) return [];
     if (nowMs - last.event.atMs > Math.max(lease.ttlMs, staleRenewalsMs)) return [];
-    if (!disturbances.hasStoppedRenewal(lease, instance)) return [];
     const lastsLong = last.event.atMs - (told.returned?.atMs ?? 0) >= staleRenewalsMs;
     const held = lease.keys.findLast(({ releasedBy }) => releasedBy === undefined);
     const successor = held?.replacedBy?.access.op === "put" ? held.replacedBy.call : undefined;
@@ -90,7 +90,6 @@ export function staleRenewals({ activity: { leases, disturbances }, instances, n
         dueMs: later.length >= staleRenewalsMin && lastsLong ? nowMs : Number.POSITIVE_INFINITY,
         calls: idsOf([held?.write.call, successor, told, answered]),
         watches: [],
-        ...(held && { subject: subjectOf(held, told.event.atMs) }),
         expiry: expiryOf(lease, leases),
       },
     ];

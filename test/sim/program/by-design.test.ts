@@ -84,7 +84,6 @@ test.each<[string, Program, ProgramFault]>([
   ["a sliding expiry whose only renewal fails", running(login), away(500, 2_000)],
   ["a lease that is let go beside a short pause of a member", running(coolDown), shortPause],
   ["a lease that is let go while its client is away", running(coolDown), away(2_000, 2_000)],
-  ["a lease that is always renewed too late", running(lateRenewals), away(500, 200)],
   ["a wait on a prefix that ends while its client is away", running(waits(1)), away(3_000, 2_000)],
   ["a series of waits that never asks for earlier changes", running(waits(100), writer), away(1_000, 1_000)],
   ["a refusal by design that begins after the first fault", running(pollsByGrant), shortPause],
@@ -95,6 +94,11 @@ test.each<[string, Program, ProgramFault]>([
   ],
 ])("%s is no finding", async (_name, program, fault) => {
   expect(await simulate({ ...options, faults: [fault] }, program)).toMatchObject([{ verdict: "holds", warnings: [] }]);
+});
+
+test("no run without faults excuses the renewals of an expired lease", async () => {
+  const { message } = await failureOf({ ...options, faults: [away(500, 200)] }, running(lateRenewals));
+  expect(message).toMatch(/^expired-lease-renewed: p1 /);
 });
 
 test("a watch that ends by design does not hide the lost watch of another instance", async () => {

@@ -55,6 +55,19 @@ test.each(buggy.slice(0, repetitions({ short: 6, full: buggy.length })))(
   },
 );
 
+test.each([true, false])("a lease that expires without any fault is renewed on: %s", async (goesOn) => {
+  const program: Program = async ({ connect, sleep }) => {
+    const { leaseClient } = new Etcd3(connect());
+    const { ID } = await leaseClient.leaseGrant({ TTL: 2 });
+    await sleep(5_000);
+    const stream = await leaseClient.leaseKeepAlive();
+    stream.on("error", () => undefined).on("data", () => undefined);
+    for (let second = 0; second < 10; second++, await sleep(1_000)) if (goesOn || second === 0) stream.write({ ID });
+  };
+  const runs = simulate({ members: 1, shrink: false, progress: false, out: temporaryOut() }, program);
+  await (goesOn ? expect(runs).rejects.toThrow("expired-lease-renewed") : expect(runs).resolves.toHaveLength(1));
+});
+
 const ofLeases = ["holder-cut-off", "members-down", "reply-lost", "holder-paused", "cut-off-with-member"];
 
 const correct: [string, Program, string[]][] = [
