@@ -26,6 +26,12 @@ const probedFields = ["toJSON", "then", "inspect", "href"];
 const identifier = /^[A-Za-z_$][\w$]*$/;
 const shownFieldsMax = 12;
 
+/** A proxy must return the very values of a frozen target, and no views of them. So such an object gets a copy as its target. */
+function targetFor(value: object): object {
+  if (!Object.isFrozen(value)) return value;
+  return Array.isArray(value) ? [...value] : Object.setPrototypeOf({ ...value }, Object.getPrototypeOf(value));
+}
+
 /** One for each run. */
 export class InvariantGuard {
   readonly #views = new WeakMap<object, object>();
@@ -62,21 +68,20 @@ export class InvariantGuard {
 
   #viewOf<Value>(value: Value, owner: Owner): Value {
     if (typeof value === "string") this.#texts.add(value);
-    // A proxy must return the very values of a frozen object.
-    if (typeof value !== "object" || value === null || Object.isFrozen(value)) return value;
-    const view = this.#views.getOrInsertComputed(value, () => new Proxy(value, this.#trapsOf(owner)));
+    if (typeof value !== "object" || value === null) return value;
+    const view = this.#views.getOrInsertComputed(value, () => new Proxy(targetFor(value), this.#trapsOf(value, owner)));
     this.#originals.set(view, value);
     return view as Value;
   }
 
-  #trapsOf(owner: Owner): ProxyHandler<object> {
+  #trapsOf(original: object, owner: Owner): ProxyHandler<object> {
     const refuse = (_: object, key: string | symbol): never => this.#refuse(`writes its field ${String(key)}`);
-    const has = (target: object, key: string | symbol): boolean => {
+    const has = (_: object, key: string | symbol): boolean => {
       this.#misses.set(`${owner} ${String(key)}`, undefined);
-      return Reflect.has(target, key);
+      return Reflect.has(original, key);
     };
     return {
-      get: (target, key) => this.#read(target, key, owner),
+      get: (_, key) => this.#read(original, key, owner),
       has,
       getOwnPropertyDescriptor: (target, key) =>
         has(target, key) ? Reflect.getOwnPropertyDescriptor(target, key) : undefined,

@@ -31,6 +31,8 @@ type Seen = { -readonly [Field in keyof ObservedNode]: ObservedNode[Field] };
 export class Invariants {
   /** Whether any node has offered to show a state. */
   hasOffers = false;
+  /** The name of the invariant that was called last. */
+  lastCalled = "";
   readonly #parts: InvariantParts;
   readonly #raft: RaftWatch | undefined;
   /** Those that have held so far. */
@@ -106,6 +108,7 @@ export class Invariants {
     if (nodes.length === 0) return;
     const { guard } = this.#parts;
     for (const [name, holds] of this.#open) {
+      this.lastCalled = name;
       if (guard !== undefined) {
         guard.apply(name, holds, nodes);
         continue;

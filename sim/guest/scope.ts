@@ -163,8 +163,8 @@ async function checkedRunOf<Seen>(
       isUndecided: inspects && world.leaks?.isUndecided,
     };
   });
-  if (runsOn)
-    await requireSoundInvariants(plan, first.result, (guard) =>
+  if (runsOn || inspects)
+    await requireSoundInvariants(plan, first.result, !runsOn, (guard) =>
       withWorld(plan, { untilMs: options.untilMs, guard }, () => undefined),
     );
   const { result: compared, ownControls = 0 } = await withControls(first.result, first.record, (control, see) =>

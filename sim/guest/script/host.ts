@@ -86,7 +86,7 @@ export class ScriptHost {
   /** Takes an error that has reached Node itself while that process was running. */
   fail(node: ScriptProcess, thrown: unknown, rejected?: object): void {
     if (!isTimeLimit(thrown)) return void node.fail(thrown, rejected);
-    if (this.observation.interrupt()) return void node.kill(true);
+    if (this.observation.interrupt(thrown)) return void node.kill(true);
     this.#giveUp?.(`${node.machine.name} computes for ${thrown.limit} without waiting; ${loopRemedy}`);
     node.kill(true);
   }

@@ -79,11 +79,15 @@ export class Observation {
     }
   }
 
-  /** Returns whether the watchdog has ended a function of the user that this class was calling. No `finally` has run then. */
-  interrupt(): boolean {
+  /**
+   * Returns whether the watchdog has ended a function of the user that this class was calling. No `finally` has run then.
+   * @param cause its stack shows where the function was
+   */
+  interrupt(cause: unknown): boolean {
     if (!readOnly.isOn) return false;
     readOnly.isOn = false;
-    this.#fail(new Mistake(`${this.#reading ? "its function" : "an invariant"} does not return`), this.#reading);
+    const what = this.#reading ? "its function" : `the invariant "${this.reader?.invariants.lastCalled}"`;
+    this.#fail(new Mistake(`${what} does not return`, { cause }), this.#reading);
     return true;
   }
 

@@ -19,6 +19,7 @@ const stateOf = () => ({
   owners: {} as { [node: string]: number },
   peers: new Map([["n2", { match: 1 }]]),
   log: new Log(),
+  fixed: Object.freeze({ list: Object.freeze([{ term: 1 }]), log: Object.freeze(new Log()) }),
 });
 type State = ReturnType<typeof stateOf>;
 type Look = (state: State, node: ObservedNode) => unknown;
@@ -42,6 +43,8 @@ test.each<[string, Look, RegExp]>([
   ["changes a value of a map", ({ peers }) => [...peers.values()].map((it) => it.match++), /its field match/],
   ["misspells a field", (state) => Object(state).laeder, /field laeder, which no state .* has seen, leader/],
   ["misspells a field in a map", ({ peers }) => Object(peers.get("n2")).mtach, /field mtach/],
+  ["misspells a frozen field", ({ fixed }) => Object(fixed).lsit, /field lsit/],
+  ["misspells a field below one", ({ fixed }) => fixed.list.map((it) => Object(it).trem), /field trem/],
   ["reads the node for its state", (state, node) => [state.leader, Object(node).leader], /which no node has/],
 ])("an invariant that %s is a mistake", (_, look, message) => {
   expect(mistakeOf(look)).toMatch(message);
@@ -50,6 +53,7 @@ test.each<[string, Look, RegExp]>([
 test.each<[string, Look]>([
   ["sorts copies", ({ seen, log, peers }) => [seen.toSorted(), log.copy().sort(), [...peers.keys()].sort()]],
   ["looks up keys in a table", ({ owners, leader }, { name }) => [owners[leader], owners[name], owners["a:1"]]],
+  ["reads frozen objects", ({ fixed }) => [fixed.log.copy(), Object.entries(fixed.list), { ...fixed }]],
   ["asks for an optional field", (state) => ["lease" in state, Object(state).lease]],
   ["prints or clones a state", (state) => [JSON.stringify(state), structuredClone(state)]],
 ])("an invariant that %s is none", (_, look) => {

@@ -65,6 +65,7 @@ test.each([
   ["no-raft", /server.mjs:\d+:\d+: observe of n1: isLeader is missing/],
   ["bad-invariant", /lease.mjs:\d+:\d+: the invariant "typo" fails: Cannot read properties of undefined/],
   ["misspelt", /lease.mjs:\d+:\d+: the invariant "typo" reads the field holsd, which no state has ever had/],
+  ["misspelt-later", /the invariant "typo" reads the field epohc/],
   ["changes", /lease.mjs:\d+:\d+: the invariant "typo" changes a state of a node: it writes its field holds/],
   ["changes-later", /the invariant "typo" changes a state of a node: it writes its field epoch/],
   ["no-result", /lease.mjs.*: the invariant "typo" returns nothing; return true, false, or a text/],

@@ -1,10 +1,12 @@
 /*
  * Repeats a run of a store file to find mistakes in its invariants, for which the server would get the blame. Only the
- * baseline run and the runs that do not hold pay for that.
+ * baseline run, the runs that do not hold, and the first run of a thread with each harm to a node pay for that.
  */
 
 import { invariants } from "../../../../scenarios/drive/checks/invariants.ts";
+import { madeFaults } from "../../../../scenarios/history/made-faults.ts";
 import { InvariantGuard } from "../../../../scenarios/invariants/guard.ts";
+import { harmOfFault } from "../../../../scenarios/plan/faults.ts";
 import type { Plan } from "../../../../scenarios/plan/plan.ts";
 import type { RunResult } from "../../../../scenarios/run.ts";
 import { isTrial } from "../../../../scenarios/store/trial.ts";
@@ -12,21 +14,38 @@ import { BuildError } from "../../compile/go/build-error.ts";
 import { mistakeText } from "./states.ts";
 import { keptScript } from "./store-script.ts";
 
-/** @param repeat runs the plan again, and throws for a change of a state @throws BuildError */
+/** The harms, each with its store, for which a run has passed the guard. An invariant can have a branch for each. */
+const guarded = new Set<string>();
+
+/**
+ * @param isAttempt another run explains this one if it is the baseline run, or does not hold
+ * @param repeat runs the plan again, and throws for a change of a state
+ * @throws BuildError
+ */
 export async function requireSoundInvariants(
   plan: Plan,
-  { verdict, checks }: Pick<RunResult, "verdict" | "checks">,
+  { verdict, checks, history }: Pick<RunResult, "verdict" | "checks" | "history">,
+  isAttempt: boolean,
   repeat: (guard: InvariantGuard) => unknown,
 ): Promise<void> {
-  const check = checks.find(({ name }) => name === invariants.name);
-  if (plan.store === undefined || check === undefined || (verdict === "holds" && !isTrial(plan))) return;
+  const { store } = plan;
+  if (store === undefined || !checks.some(({ name }) => name === invariants.name)) return;
+  const harms = madeFaults(history).flatMap(({ fault }) => {
+    const { node = "none", disk } = harmOfFault(fault) ?? {};
+    const harm = disk === "damaged" ? disk : node;
+    return harm === "none" ? [] : `${store.target} ${store.hash} ${harm}`;
+  });
+  if (verdict === "holds" && !isTrial(plan) ? harms.every((it) => guarded.has(it)) : isAttempt) return;
   const guard = new InvariantGuard();
   await repeat(guard);
-  const { stored, script } = keptScript(plan.store);
+  const { stored, script } = keptScript(store);
   const modules = Object.values(stored.scripts ?? {}).flatMap((it) => Object.values(it.modules));
-  // A shrunk run may end before a node sets an optional field. So there, only a name that no node knows is a mistake.
-  const mistake = guard.misspelling(
-    (field) => !isTrial(plan) && (check.verdict !== "violated" || modules.some(({ code }) => code.includes(field))),
-  );
+  // A run may end before a node sets an optional field. So after the baseline run, only a name that no node knows is a mistake.
+  const isKnown = (field: string): boolean => {
+    const word = new RegExp(`(?<![\\w$])${RegExp.escape(field)}(?![\\w$])`);
+    return modules.some(({ code }) => word.test(code));
+  };
+  const mistake = guard.misspelling((field) => !isTrial(plan) && isKnown(field));
   if (mistake !== undefined) throw new BuildError(mistakeText(mistake, script));
+  for (const harm of harms) guarded.add(harm);
 }

@@ -26,6 +26,7 @@ const wrong = {
   misspelt: { invariants: { typo: (nodes) => nodes.every(({ state }) => !state.holsd) } },
   changes: { invariants: { typo: (nodes) => nodes.every(({ state }) => delete state.holds) } },
   "changes-later": { invariants: { typo: (nodes) => nodes.every(({ state, starts }) => starts === 1 || !delete state.epoch) } },
+  "misspelt-later": { invariants: { typo: (nodes) => nodes.every(({ state, starts }) => starts === 1 || !state.epohc) } },
   "no-result": { invariants: { typo() {} } },
   "no-raft": { promises: ["raft"] },
   unobserved: { invariants: undefined },
