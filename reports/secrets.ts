@@ -83,6 +83,9 @@ export const presentMask = (): Mask => presentMasks().whole;
 export const masked = <Value>(value: Value, names: readonly string[] = []): Value =>
   withMask(value, presentMask(), names);
 
+/** Prints a line on standard error. The library needs it, because it must not replace the streams of its user. */
+export const printMasked = (line: string): void => void process.stderr.write(`${masked(line)}\n`);
+
 /** Hides the secrets in all that this process prints from now on. It leaves headers alone, so that JSON stays valid. */
 export function maskTerminal(): void {
   // A plain word can also be the name of a field in JSON.

@@ -9,6 +9,7 @@ import { readRun } from "../../reports/files/read-run.ts";
 import { runNameOf, shortHashOf } from "../../reports/files/run-path.ts";
 import { amountText, secondsText } from "../../reports/html.ts";
 import { defaultOut } from "../../reports/paths.ts";
+import { printMasked } from "../../reports/secrets.ts";
 import { passes } from "../../scenarios/check/expected-violation.ts";
 import { findingsOf } from "../../scenarios/findings/causes.ts";
 import { testedTooLittle } from "../../scenarios/findings/judgement.ts";
@@ -43,8 +44,8 @@ export async function runScenario(scenario: Scenario | string, options: RunScena
     if (run.failure !== undefined) break;
   }
   const warnings = runs.flatMap(({ untested }) => untested.filter(({ isWarning }) => isWarning));
-  for (const line of new Set(warnings.map(({ name, reason }) => `faultline: warning: ${name}: ${reason}\n`)))
-    process.stderr.write(line);
+  for (const line of new Set(warnings.map(({ name, reason }) => `faultline: warning: ${name}: ${reason}`)))
+    printMasked(line);
   return runs;
 }
 
@@ -96,7 +97,7 @@ function timesText(faults: readonly PlannedFault[]): string {
 function announce(run: Run, event: string, repeat?: string): void {
   const text = findingsOf(run)[0]?.violation.text ?? run.checks.find(({ verdict }) => verdict === "unknown")?.detail;
   const lines = [`faultline: seed ${run.seed} ${event}: ${text}`, ...(repeat ? [`repeat  ${repeat}`] : [])];
-  process.stderr.write(`${lines.join("\n")}\n`);
+  printMasked(lines.join("\n"));
 }
 
 async function drilled(

@@ -19,6 +19,7 @@ import { type Fault, isRepair } from "../plan/faults.ts";
 import { machineVersionOf } from "../plan/machine-version.ts";
 import type { LeftOut, Plan } from "../plan/plan.ts";
 import type { RunResult } from "../run.ts";
+import type { Mask } from "../secrets/mask.ts";
 import { Recorder } from "../session/recorder.ts";
 import { assertBalance, partsLeftOut } from "./balance.ts";
 import { type CheckpointWorld, problemAtCheckpoint } from "./checkpoint.ts";
@@ -53,6 +54,8 @@ export interface RunWorld
   readonly logs?: NodeLogs | undefined;
   /** Receives each event of the history before the next one happens. */
   readonly sink?: (event: HistoryEvent) => void;
+  /** For the texts that the run changes before its result is masked. Absent: there are no secrets. */
+  readonly mask?: Mask;
   machinesOf(run: Run): Machines;
   /** Lets the world act before and after each fault. */
   aroundFault?(fault: Fault, making: Work): Work;
@@ -266,7 +269,7 @@ export class Run {
     const untested = [this.#server, this.#server.ownLoad, ofNodes, this.#beside, found]
       .flatMap((each) => each?.untested ?? [])
       .concat(this.#server.doubtsAfter?.(history) ?? [])
-      .map((entry) => settled(entry, this.#server.allowedErrors));
+      .map((entry) => settled(entry, this.#server.allowedErrors, this.#world.mask ?? String));
     if (this.#droppedRounds !== undefined) untested.push(this.#droppedRounds);
     const leftOut = [...(plan.leftOut ?? []), ...(isComplete ? [] : checksCutOff(plan, checks))];
     const verdict = verdictOfRun({

@@ -41,7 +41,7 @@ export function maskOfValues(secrets: readonly string[]): Mask {
   const forms = [...new Set(secrets.flatMap(formsOf))].sort((a, b) => b.length - a.length);
   const anyOf = (texts: readonly string[]): string => texts.map((text) => RegExp.escape(text)).join("|");
   const starts = new RegExp(anyOf(forms.map((form) => form.slice(0, plainLengthMin))));
-  const [whole, cut] = [new RegExp(anyOf(forms), "g"), new RegExp(`(?:${starts.source})\\S*?(?= ?…)`, "g")];
+  const [whole, cut] = [new RegExp(anyOf(forms), "g"), new RegExp(`(?:${starts.source})\\S*?(?= ?(?:…|\\.{3}))`, "g")];
   const unlessOther = (start: string): string => (forms.some((form) => form.startsWith(start)) ? "***" : start);
   return (text) => (starts.test(text) ? text.replace(whole, "***").replace(cut, unlessOther) : text);
 }

@@ -4,6 +4,7 @@
 
 import { assert, type Request } from "../../core/index.ts";
 import { messageOf } from "../../core/text.ts";
+import { masked, printMasked } from "../../reports/secrets.ts";
 import { causeOf } from "../../scenarios/findings/causes.ts";
 import { type Judgement, judge, type Problem, testedTooLittle } from "../../scenarios/findings/judgement.ts";
 import type { Untested } from "../../scenarios/findings/untested.ts";
@@ -92,7 +93,7 @@ interface RunnerOptions<Result> {
   readonly property: ProgramFailure["property"];
 }
 
-const say = (text: string): void => void process.stderr.write(`simulate: ${text}\n`);
+const say = (text: string): void => printMasked(`simulate: ${text}`);
 
 export class SimulationRunner<Result> {
   readonly #options: RunnerOptions<Result>;
@@ -148,7 +149,10 @@ export class SimulationRunner<Result> {
       const first = untested.find(({ isRequired, kind }) => isRequired || kind === "doubt");
       const reason = `the verdict is unknown: ${judgement.problems[0]?.text ?? first?.reason}`;
       if (this.#usesOnlyVirtualTime(judgement)) say(`warning: ${reason}`);
-      else throw new MisuseError([reason, ...(await this.#options.environment.linesOfUntested(untested))].join("\n"));
+      else
+        throw new MisuseError(
+          masked([reason, ...(await this.#options.environment.linesOfUntested(untested))].join("\n")),
+        );
     }
     // Not enumerable, so that the result still equals a plain list of its runs.
     return Object.defineProperty(Object.assign(runs, { untested }), "untested", { enumerable: false });

@@ -3,6 +3,7 @@
  */
 
 import { messageOf } from "../../core/text.ts";
+import { hideSecretsAmong } from "../../reports/secrets.ts";
 import { MisuseError } from "../../scenarios/program/misuse.ts";
 import { isInRun } from "../sandbox/run-scope.ts";
 import { assertRealTimers } from "../sandbox/virtual-time.ts";
@@ -35,6 +36,7 @@ export async function simulateIn<Result, Fixture>(
   const { etcdSource } = given;
   const settings = etcdSource === undefined ? given : onBuilds(given, [await compileEtcd(etcdSource, signal)]);
   const userRequests = users === undefined ? [] : await environment.userRequests(users).catch(refuseUsers);
+  hideSecretsAmong(Object.values(users ?? {}).map(({ password = "" }) => ["PASSWORD", password]));
   const histories = Math.max(historiesMax, typeof seeds === "number" ? seeds : seeds.length);
   // `faultPlan` cannot know the target, so a run skips those of its faults that the members lack.
   const named = isGenerated(options.faults) && !hasNamedKinds(options.faults) ? { ...settings, planned: [] } : settings;

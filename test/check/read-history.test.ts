@@ -1,11 +1,14 @@
 import { spawnSync } from "node:child_process";
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { Readable } from "node:stream";
 import { gzipSync } from "node:zlib";
-import { describe, expect, test, vi } from "vitest";
+import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { runCheck } from "../../reports/cli/check-command.ts";
 import { checkHistory } from "../../reports/files/history/check-history.ts";
+import { checkHistory as checkWithPage } from "../../reports/files/history/check-with-page.ts";
 import { historyOfText, readHistory } from "../../reports/files/history/read-history.ts";
+import { beginSecrets } from "../../reports/secrets.ts";
 import { printedBy } from "../kit/printed.ts";
 import { temporaryFolder } from "../kit/temporary-folder.ts";
 
@@ -116,4 +119,18 @@ test("a directory stands for its history; other directories, archives and empty 
 
 test("the history of a run that lacks its final phase says so", () => {
   expect(checkHistory([{ type: "phase", atMs: 0, phase: "safety" }]).missing[0]).toContain("the final phase");
+});
+
+test("the verdict and the page of a history have no secret, not even the beginning of one", async () => {
+  const secret = `madeUp-Zq81Token${"x".repeat(80)}`;
+  beginSecrets({ hidden: [["API_TOKEN", secret]], variables: {} });
+  onTestFinished(() => void beginSecrets());
+  const text = `0 :invoke :write "${secret}"\n0 :ok :write "${secret}"\n1 :invoke :read nil\n1 :ok :read nil\n`;
+  const folder = temporaryFolder({ "history.txt": text });
+  const report = join(folder, "page.html");
+  const verdict = checkWithPage(await readHistory(folder), { report });
+  for (const shown of [JSON.stringify(verdict), readFileSync(report, "utf8")]) {
+    expect(shown).toContain("***");
+    expect(shown).not.toContain("Zq81");
+  }
 });

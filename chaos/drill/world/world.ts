@@ -4,6 +4,7 @@
  */
 
 import { assert, type Random } from "../../../core/index.ts";
+import { masked } from "../../../reports/secrets.ts";
 import { precedesExcess, resultsOfExcess } from "../../../scenarios/budget/excess.ts";
 import { type CheckResult, runCompleteCheck, unknownResult } from "../../../scenarios/check/verdict.ts";
 import { gapsInRealTime } from "../../../scenarios/drive/checks/crashes.ts";
@@ -181,6 +182,7 @@ class DrillWorld {
     this.run = new Run(options.plan, server, {
       ...{ nowMs: this.#nowMs, later: this.#timers.later, launch: background.launch, broken: this.#broken },
       sink: options.sink,
+      mask: masked,
       logs: this.#logs && this.#lines,
       offers: lacksInRealTime,
       inspect: (work) => work,

@@ -12,6 +12,7 @@ import { pairOperations } from "../../explain/history/pairs.ts";
 import { callerOf, type ShownEvent, shownHistoryOf, storeLane } from "../../explain/history/shown-history.ts";
 import { ownTimesOf } from "../../explain/history/summary.ts";
 import { pageOf } from "../../page/page.ts";
+import { masked } from "../../secrets.ts";
 import { type HistoryVerdict, tallyOfFile } from "./check-history.ts";
 import type { History } from "./read-history.ts";
 
@@ -34,20 +35,19 @@ export function pageOfHistory(read: History, checked: HistoryVerdict, argv: read
     wallMs,
     repeat,
   } as const;
-  const file = { origin: `${name} · ${format}`, lacks: missing, hasTimes: true };
+  const file = { origin: masked(`${name} · ${format}`), lacks: missing, hasTimes: true };
   if (contents.type === "events") {
     const history = contents.events;
     const shownHistory = shownHistoryOf(format === "faultline" ? history : history.map(atStore));
-    return pageOf(
-      { ...run, history, shownHistory },
-      { file: { ...file, hasTimes: ownTimesOf(history) === undefined } },
-    );
+    return pageOf(masked({ ...run, history, shownHistory }), {
+      file: { ...file, hasTimes: ownTimesOf(history) === undefined },
+    });
   }
   const shownHistory = shownEventsOfJepsen(contents.calls);
   const untimed = { ...file, lacks: [...missing, "times: each event counts as one millisecond"], hasTimes: false };
   const hasTimes = contents.calls.length > 0 && contents.calls.at(0).callMs !== undefined;
   const story = evidenceSteps(shownHistory, checks);
-  return pageOf({ ...run, history: [], shownHistory, story }, { file: hasTimes ? file : untimed });
+  return pageOf(masked({ ...run, history: [], shownHistory, story }), { file: hasTimes ? file : untimed });
 }
 
 /** Other formats name no member. A watch of a robustness report has its file in that field, and no client. */

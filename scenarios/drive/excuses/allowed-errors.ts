@@ -3,6 +3,7 @@
  */
 import { doubtOf, type Untested } from "../../findings/untested.ts";
 import { identityOf } from "../../log/identity.ts";
+import type { Mask } from "../../secrets/mask.ts";
 
 /** What the user of a server has declared. */
 export interface AllowedErrors {
@@ -19,14 +20,22 @@ export const doubtOfError = (source: string, message: string, why: string): Unte
 
 const wordsLengthMax = 60;
 
+/** The mask comes first, because it cannot recognize a secret that is cut or escaped. A *** would match no error. */
+function wordsOf(error: string, mask: Mask): string {
+  const [longest = ""] = identityOf(mask(error))
+    .split("***")
+    .toSorted((a, b) => b.length - a.length);
+  return longest.trim().slice(0, wordsLengthMax).trim();
+}
+
 /** Turns the doubt about an allowed error into a gap, and gives any other one its remedy. */
-export function settled({ error, ...entry }: Untested, allowed: AllowedErrors | undefined): Untested {
+export function settled({ error, ...entry }: Untested, allowed: AllowedErrors | undefined, mask: Mask): Untested {
   if (error === undefined) return entry;
   const identity = identityOf(error);
   if (allowed?.allows(error) || allowed?.allows(identity))
     return { kind: "error", name: entry.name.replace(/^error /, ""), reason: "you have allowed it", isLasting: true };
   const remedy = allowed
-    ? `if it is harmless, ${allowed.lineFor(identity.slice(0, wordsLengthMax).trim())}`
+    ? `if it is harmless, ${allowed.lineFor(wordsOf(error, mask))}`
     : "let the program handle that error";
   return { ...entry, reason: `${entry.reason}; ${remedy}` };
 }

@@ -2,6 +2,7 @@
  * The world of the simulator: it gives a run virtual time and simulated machines. A `GuestServer` says what runs on them.
  */
 
+import { masked } from "../../../reports/secrets.ts";
 import { Budgets } from "../../../scenarios/budget/budgets.ts";
 import { largeBudgets, simulatedBudgets } from "../../../scenarios/budget/limits.ts";
 import type { Violation } from "../../../scenarios/check/verdict.ts";
@@ -189,7 +190,7 @@ export class GuestWorld<Described extends GuestServer = GuestServer> implements 
       nativeOf(plan) === undefined || (plan.folder === undefined && machineVersionOf(plan) >= (plan.store ? 4 : 5));
     this.leaks = isCounted ? new LeakSearch(leakWorld) : undefined;
     this.run = new Run(plan, this.server, {
-      ...{ nowMs, later: timeline.later, launch, logs: this.logs },
+      ...{ nowMs, later: timeline.later, launch, logs: this.logs, mask: masked },
       signs: () => ready(this.#machines?.signs()),
       machinesOf: (run) => (this.#machines = new GuestMachines(stage, this.server, run)),
       offers: {

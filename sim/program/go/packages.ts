@@ -2,8 +2,10 @@
  * The Go packages that programs of this thread have spawned. The compiler cannot run inside virtual time, so a run that
  * names a new package ends, and begins again after the build.
  */
+
 import { resolve } from "node:path";
 import { shellWord } from "../../../core/text.ts";
+import { printMasked } from "../../../reports/secrets.ts";
 import { MisuseError } from "../../../scenarios/program/misuse.ts";
 import { type BuildObserver, buildEtcd } from "../../guest/compile/build-etcd.ts";
 import { type BuiltPackage, buildPackage } from "../../guest/compile/build-package.ts";
@@ -54,7 +56,7 @@ const advice = ({ build, binary }: NativeBuild): string =>
 
 const observerOf = (signal = new AbortController().signal): BuildObserver => ({
   signal,
-  onNote: (text) => process.stderr.write(`simulate: ${text}\n`),
+  onNote: (text) => printMasked(`simulate: ${text}`),
   onProgress: () => {},
 });
 
