@@ -158,8 +158,10 @@ function figuresOf({ planned = 0, judgement }: JudgedCampaign, { runsMs, shards 
   const lacking = [...failed, ...excuses.keys()].filter(testedTooLittle).length;
   const countOf = (runs: Iterable<(typeof failed)[number]>): number =>
     [...runs].filter((it) => !testedTooLittle(it)).length;
-  const undecided = countOf(failed.filter((run) => verdictForCommand(run) === "unknown"));
-  const [failures, excused] = [countOf(failed) - undecided, countOf(excuses.keys())];
+  const unknown = failed.filter((run) => verdictForCommand(run) === "unknown");
+  // The doubts have their own count.
+  const undecided = countOf(unknown.filter((run) => !hasOnlyDoubts(run)));
+  const [failures, excused] = [countOf(failed) - countOf(unknown), countOf(excuses.keys())];
   const runs = total < planned ? `${countText(total)} of ${amountText(planned, "run")}` : amountText(total, "run");
   const replaced = judgement.verdict === "holds" ? " (other runs had the evidence)" : "";
   return [

@@ -1,8 +1,12 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { checkHistory, faultPlan, type HistoryEvent, kvHistory, kvRequest, toHold } from "../../check.ts";
+import { lackingResult } from "../../scenarios/check/verdict.ts";
+import { operationKind } from "../../scenarios/findings/run-tally.ts";
+import { emptyTally } from "../../scenarios/findings/tally.ts";
 import type { ProgramFault } from "../../scenarios/program/faults.ts";
 import { settingsOf } from "../../sim/program/options.ts";
+import { syntheticRun } from "../reports/synthetic.ts";
 
 expect.extend({ toHold });
 
@@ -30,6 +34,16 @@ test("a store whose reads return nothing fails toHold, and its history shrinks t
   expect(history.filter(({ type }) => type === "call")).toHaveLength(2);
   expect(String(result.errorInstance)).toContain("violated linearizable");
   expect(checkHistory(history.map(forget))).not.toHold();
+});
+
+test("toHold has the doubts of a whole command, and lets no kept plan stand in for another", () => {
+  const held = { ...syntheticRun({ operations: 1 }), verdict: "holds", checks: [], history: [], failure: undefined };
+  const lacking = { ...held, world: "sim", verdict: "unknown", checks: [lackingResult("durable", "no write")] };
+  expect([held, lacking]).toHold();
+  expect(() => expect([held, lacking].map((run) => ({ ...run, schedules: 1 }))).toHold()).toThrow("no write");
+  const calls = { [operationKind("compact")]: { ok: 0, failed: 0, unknown: 30 } };
+  const failing = { ...held, tally: { ...emptyTally, runs: 1, calls } };
+  expect(() => expect([failing, failing]).toHold()).toThrow("never succeeds");
 });
 
 test("an unknown verdict fails toHold and its negation, and other values are refused", () => {
