@@ -35,6 +35,7 @@ import { editableFileOf } from "./store-name.ts";
 import { findStuckCall } from "./stuck-calls.ts";
 import { ask, type CallingWorld } from "./timed-call.ts";
 import { isTrial } from "./trial.ts";
+import { unprovokedErrors } from "./unprovoked-errors.ts";
 import { whyNoFailover } from "./voters.ts";
 import { WrongResults } from "./wrong-results.ts";
 
@@ -187,7 +188,8 @@ export class StoreServer implements Server {
     const ofRestore = [...this.#unrestored].flatMap(([node, error]) =>
       isBroken(node) ? [] : doubtOfError("restore", error, `it never succeeds at ${node} after all faults have ended`),
     );
-    return [...this.#ofStudy, ...this.ownCheck.doubts(history), ...ofRestore];
+    const ofCalls = unprovokedErrors(history, this.names.length, (message) => this.ownCheck.hasNoted(message));
+    return [...this.#ofStudy, ...this.ownCheck.doubts(history), ...ofCalls, ...ofRestore];
   }
 
   /** It asks repeatedly, because the checks of the run have reset the connections in the pools of the clients. */

@@ -76,7 +76,7 @@ export function trialOf(
     judge({ checks, history, plan, baseline }) {
       const wrongResult = checks.flatMap(({ violations }) => violations).find(({ rule }) => rule === wrongTypeRule);
       if (wrongResult !== undefined) return { problem: `${name}: ${wrongResult.message}` };
-      if (hasCrashed({ checks })) return { warning: `a node of ${target} crashes even without faults` };
+      if (hasCrashed({ checks, history })) return { warning: `a node of ${target} crashes even without faults` };
       const excess = checks.find((it) => it.name === budgetsCheck && it.verdict === "unknown");
       if (excess !== undefined) return { problem: `${name} is undecided without any fault: ${excess.detail}` };
       const tooShort = measuredLimits.find((it) => baseline?.[it] && store.limits?.[it]);
@@ -89,7 +89,9 @@ export function trialOf(
       const violated = checks.filter(({ verdict }) => verdict === "violated");
       const details = violated.map((check) => `\n  ${check.name}: ${check.detail}`).join("");
       if (violated.some((check) => check.name === "members-stay-up"))
-        return { problem: `a node of ${target} ends without any fault; correct start, or repair the server${details}` };
+        return {
+          problem: `a node of ${target} ends before it has served the load; correct start, or repair the server${details}`,
+        };
       const calls = compileHistory(history);
       const [missing] = workloadsOf(store).flatMap((it) => it.missingEffectOf?.(callsOf(calls, it), store) ?? []);
       // The checks of the nodes do not depend on the calls of the file.
@@ -137,9 +139,16 @@ const trialScenario = "store-trial";
 /** Whether this is the run of a trial, which has no faults. */
 export const isTrial = ({ scenario }: Pick<RunResult, "scenario">): boolean => scenario === trialScenario;
 
-/** Whether a node has ended with a panic or a runtime error. Other ends may come from a wrong command in the file. */
-export const hasCrashed = ({ checks }: Pick<RunResult, "checks">): boolean =>
-  checks.some(({ name, violations }) => name === "members-stay-up" && violations.some(({ showsBug }) => showsBug));
+/**
+ * Whether a node has ended with a panic or a runtime error, or after the load has got answers. Other ends may come from a
+ * wrong command in the file.
+ */
+export function hasCrashed({ checks, history }: Pick<RunResult, "checks" | "history">): boolean {
+  const answer = history.find((it) => it.type === "return" && it.outcome === "ok");
+  const isUnderLoad = (endedAtMs = -Infinity): boolean => answer?.type === "return" && answer.atMs < endedAtMs;
+  const ends = checks.flatMap(({ name, violations }) => (name === "members-stay-up" ? violations : []));
+  return ends.some(({ showsBug, endedAtMs }) => showsBug || isUnderLoad(endedAtMs));
+}
 
 /** Each order of plain writes explains their answers, and those of reads that may be stale. */
 const promisesUnseenOrder = ({ promises, has }: StoreFacts): boolean =>

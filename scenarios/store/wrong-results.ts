@@ -3,7 +3,7 @@
  * can come from a bug of the server as well as from a mistake in the file. So it violates the check `result-types`, whose
  * advice names both, and the call has an unknown outcome.
  *
- * An answer that cannot be decoded proves less: a kill can cut an answer without a length. Without such a fault it is a doubt.
+ * An answer that cannot be decoded proves less: a kill can cut an answer without a length. Without such a fault at its node it is a doubt.
  */
 
 import { type CheckResult, resultOf, type Violation } from "../check/verdict.ts";
@@ -11,7 +11,7 @@ import { doubtOfError } from "../drive/excuses/allowed-errors.ts";
 import { faultPeriodsOf } from "../findings/fault-periods.ts";
 import type { Untested } from "../findings/untested.ts";
 import type { HistoryEvent } from "../history/history.ts";
-import { isRepairName } from "../plan/faults.ts";
+import { harmOfFault, isRepairName } from "../plan/faults.ts";
 import { workloadMethods } from "../workload/index.ts";
 import type { StoreCall } from "./store-calls.ts";
 import type { StoreError } from "./store-error.ts";
@@ -32,7 +32,7 @@ interface WrongResult {
 const dataMethods: ReadonlySet<string> = new Set(workloadMethods.filter((method) => method !== "afterHealing"));
 /** A drill records a fault when it is complete. */
 const recordedWithinMs = 500;
-/** A client that reads to the end of its connection gets this if a node gives up on a call, during a fault or soon after. */
+/** A client that reads to the end of its connection gets this if a node gives up on a call, during a fault at any node or soon after. */
 const emptyAnswer = /^Unexpected end of JSON input/;
 const closesWithinMs = 5_000;
 
@@ -81,27 +81,47 @@ export class WrongResults {
   /** For the answers that a function could not decode, and that no fault can have cut. */
   doubts(history: readonly HistoryEvent[]): Untested[] {
     if (this.#undecoded.length === 0) return [];
-    const cuts = history.flatMap(cutMsOf).map((atMs) => ({ fromMs: atMs, toMs: atMs }));
-    const periods = [...cuts, ...faultPeriodsOf(history)].map((it) => ({ ...it, toMs: it.toMs + closesWithinMs }));
+    const causes = history.filter(disturbs).filter((it) => it.type === "life" || mayCut(it.fault));
+    const moments = causes.map((it) => ({
+      fromMs: it.atMs,
+      toMs: it.atMs,
+      members: it.type === "life" ? [it.member] : it.members,
+    }));
+    const lasting = faultPeriodsOf(history).filter(({ name }) => !harmOfFault(name)?.clock);
+    const periods = [...moments, ...lasting].map((it) => ({ ...it, toMs: it.toMs + closesWithinMs }));
+    const cutsAt = (node: string) => moments.filter(({ members }) => members.length === 0 || members.includes(node));
     const unexplained = this.#undecoded.filter(
-      ({ error, beganMs, atMs }) =>
-        !(emptyAnswer.test(error.message) ? periods : cuts).some(
+      ({ error, node, beganMs, atMs }) =>
+        !(emptyAnswer.test(error.message) ? periods : cutsAt(node)).some(
           ({ fromMs, toMs }) => toMs >= beganMs && fromMs <= atMs + recordedWithinMs,
         ),
     );
-    return unexplained.map(({ error, node }) => ({
-      ...doubtOfError(error.in, error.message, `no fault explains that for its call at ${node}`),
+    return unexplained.map((wrong) => ({
+      ...doubtOfError(
+        wrong.error.in,
+        wrong.error.message,
+        `no fault can have cut the answer to ${callText(wrong)} at ${wrong.node}, at ${Math.round(wrong.atMs)} ms`,
+      ),
       // A message can quote the answer, so each run would have doubts of its own.
-      name: `${error.in} cannot decode an answer`,
+      name: `${wrong.error.in} cannot decode an answer`,
     }));
+  }
+
+  /** Whether a function has rejected an answer with this message. */
+  hasNoted(message: string): boolean {
+    return [...this.#found.values(), ...this.#undecoded].some(({ error }) => error.message === message);
   }
 }
 
-const cutMsOf = (event: HistoryEvent): number | [] =>
+/** Whether the event is a fault, or the end of a node. */
+export const disturbs = (event: HistoryEvent): event is Extract<HistoryEvent, { type: "life" | "fault" }> =>
   (event.type === "life" && event.event === "ended") ||
-  (event.type === "fault" && event.result === "done" && !isRepairName(event.fault))
-    ? event.atMs
-    : [];
+  (event.type === "fault" && event.result === "done" && !isRepairName(event.fault));
+
+const mayCut = (fault: string): boolean => !harmOfFault(fault)?.clock && harmOfFault(fault)?.disk !== "slow";
+
+const callText = ({ error, args }: Pick<WrongResult, "error" | "args">): string =>
+  `${error.in}(${args.map(argumentText).join(", ")})`;
 
 function violationOf(
   { error, node, args, atMs }: WrongResult,
@@ -111,7 +131,7 @@ function violationOf(
   const message = `${error.in}: ${error.message}`;
   // The history lacks the calls of the checks, such as `isLeader`.
   const end = history.find((it) => it.type === "return" && it.outcome === "unknown" && it.error === message);
-  const call = `${error.in}(${args.map(argumentText).join(", ")})`;
+  const call = callText({ error, args });
   const [rule, deed] = error.rejects
     ? ["answer-breaks-assertion", "breaks an assertion of the store file"]
     : [wrongTypeRule, "has a result of a wrong type"];

@@ -6,7 +6,8 @@ import { expect, test } from "vitest";
 import type { Violation } from "../../scenarios/check/verdict.ts";
 import { contractFields } from "../../scenarios/store/contract.ts";
 import type { Store } from "../../scenarios/store/store.ts";
-import { type CallWorld, StoreCalls } from "../../scenarios/store/store-calls.ts";
+import { type CallWorld, type StoreCall, StoreCalls } from "../../scenarios/store/store-calls.ts";
+import { errorOf } from "../../scenarios/store/store-error.ts";
 import { WrongResults } from "../../scenarios/store/wrong-results.ts";
 
 /** A read is given up, and then returns that value. */
@@ -37,6 +38,24 @@ test("a late result of a wrong type is a finding, unless closing the client can 
   expect(rulesAfterLate(7)).toEqual(["wrong-result-type"]);
   expect(rulesAfterLate("a")).toEqual([]);
   expect(rulesAfterLate(7, { close: () => undefined })).toEqual([]);
+});
+
+test.each([
+  ["kill", "n1", "Unterminated string", 0],
+  ["kill", "n2", "Unterminated string", 1],
+  ["clockJump", "n1", "Unterminated string", 1],
+  ["kill", "n2", "Unexpected end of JSON input", 0],
+  ["clockJump", "n1", "Unexpected end of JSON input", 1],
+])("after %s at %s, the error %j at n1 gives %i doubts", (fault, member, message, count) => {
+  const wrong = new WrongResults("store.ts");
+  wrong.begin(() => 70);
+  const failing: StoreCall = (method, _node, _args, done) => {
+    done({ error: errorOf(method, new SyntaxError(message)) });
+    return () => undefined;
+  };
+  wrong.watching(failing, ["n1", "n2"])("read", 0, ["k"], () => undefined);
+  const doubts = wrong.doubts([{ type: "fault", atMs: 70, fault, members: [member], result: "done", detail: "" }]);
+  expect(doubts).toMatchObject(Array(count).fill({ reason: expect.stringContaining('read("k") at n1, at 70 ms') }));
 });
 
 test.each([

@@ -126,6 +126,16 @@ test("a broken assertion of the server does not blame the file, and any other br
   });
 });
 
+test("an exit under load is a finding, and one before the first answer blames the command of the file", () => {
+  const { judge, run } = trialRun(all);
+  const exitAt = (endedAtMs: number) => {
+    const exit = { rule: "crash", text: "n1 ends", endedAtMs, calls: [], watches: [] };
+    return judge({ ...run, checks: [resultOf("members-stay-up", [exit], 1, "")] });
+  };
+  expect(exitAt(100)).toEqual({ warning: expect.stringContaining("crashes even without faults") });
+  expect(exitAt(0)).toEqual({ problem: expect.stringContaining("correct start") });
+});
+
 test("a trial with an undecided check does not pass", () => {
   const { judge, run } = trialRun(all);
   expect(judge({ ...run, checks: [unknownResult("progress", 1, "too busy")] })).toEqual({

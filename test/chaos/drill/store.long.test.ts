@@ -149,10 +149,11 @@ test("a drill writes nothing into a server that it has not started", async () =>
   expect([code, ...paths]).toEqual([2, "/read"]);
 });
 
-test("a node that ends during the trial stops it, and is reported with its last log lines", async () => {
+test("a node that ends before it has served the load stops the trial, and is reported with its last log lines", async () => {
   const file = storeFile(`start: ({ directory }) =>
       ["sh", "-c", 'until [ -e "$0/end" ]; do sleep 0.01; done; echo first words; echo last words', directory],
-    connect: ({ directory }) => directory, read: (_, key) => data.get(key),
+    connect: ({ directory }) => directory,
+    read(_, key) { if (key !== "probe") throw new Error("refused"); },
     write(directory, key, value) {
       if (key === "trial") require("node:fs").writeFileSync(directory + "/end", "");
       // The trial lasts until a write succeeds.
