@@ -3,7 +3,7 @@
  */
 
 import { expectationText } from "../../../scenarios/check/expected-violation.ts";
-import { type CheckResult, type VerdictWord, worstVerdict } from "../../../scenarios/check/verdict.ts";
+import type { CheckResult, VerdictWord } from "../../../scenarios/check/verdict.ts";
 import { type JudgedRun, judge } from "../../../scenarios/findings/judgement.ts";
 import { verdictOfRun } from "../../../scenarios/findings/run-verdict.ts";
 import { isRecord } from "../../../scenarios/shape.ts";
@@ -71,16 +71,13 @@ function judgementOf(received: unknown): { readonly verdict: VerdictWord; readon
     const judged = verdictOfRun({ checks: checksOf(received), history: [] });
     return { verdict: judged.verdict, reasons: linesOfOpen(judged) };
   }
-  // Another seed stands in for one that has tested too little, but no kept plan stands in for another.
-  const commands = all.some((run) => "schedules" in run) ? all.map((run) => [run]) : [all];
-  const judgements = commands.map((runs) => judge({ runs }));
-  return {
-    verdict: worstVerdict(judgements.map(({ verdict }) => verdict)),
-    reasons: judgements.flatMap(({ failed, problems }) => [
-      ...failed.flatMap(linesOfOpen),
-      ...problems.map(({ verdict, text }) => `  ${verdict.padEnd(8)} ${text}`),
-    ]),
-  };
+  // A run of the same scenario stands in for one that has tested too little. No kept plan may stand in for another.
+  const runs = all.map((run, at) =>
+    "schedules" in run ? { ...run, scenario: `${run.scenario} (plan ${at + 1})` } : run,
+  );
+  const { verdict, failed, problems } = judge({ runs });
+  const ofCommand = problems.map((it) => `  ${it.verdict.padEnd(8)} ${it.text}`);
+  return { verdict, reasons: [...failed.flatMap(linesOfOpen), ...ofCommand] };
 }
 
 function checksOf(received: unknown): readonly CheckResult[] {
