@@ -107,7 +107,8 @@ function handleHeartbeat(state: RaftState, message: Heartbeat): void {
     from: state.id,
     to: message.from,
     term: state.term,
-    readRound: message.readRound,
+    // A heartbeat may not show that the leader has another history. Its entries do.
+    readRound: state.log.lastTerm === message.term ? message.readRound : 0,
     incarnation: state.incarnation,
     isRecovering: !isNormal,
     promisedMs,

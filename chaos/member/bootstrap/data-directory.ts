@@ -54,7 +54,7 @@ import { examineDirectory, markAsCopy } from "./original-mark.ts";
 import { resolvedBootstrapProblem } from "./resolved-urls.ts";
 import { conversionOffer, originalName } from "./stock-directory.ts";
 import { unfinishedProblem } from "./unfinished-directory.ts";
-import { Witness } from "./witness.ts";
+import { firstDirectoryId, Witness } from "./witness.ts";
 
 export interface OpenedDirectory {
   readonly identity: StoredIdentity;
@@ -152,11 +152,14 @@ export async function openDataDirectory(
         `database file (${join(backendDirectory, "db-1", "data.mdb")}) of the backend is missing; ${replacementRemedy}`,
       );
     }
-    const rollback = witness.rollbackOf(found, endOfLog(segments));
+    const known = { directoryId: firstDirectoryId(memberDirectory, found), ...found };
+    const rollback = witness.rollbackOf(known, endOfLog(segments));
     const signs = { walDirectory, identityPath: identityPathOf(memberDirectory), rollback };
     const disk = await reserve.withSpace(() => evidenceOf(signs, flags, log));
     const { backend } = openBackend(backendDirectory);
-    const identity = { directoryId: randomUUID(), ...found, incarnation: beginIncarnation(found.incarnation) };
+    // A copy that begins a cluster of its own must not write into the witness of its original.
+    const directoryId = flags.forceNewCluster && disk === "copied" ? randomUUID() : known.directoryId;
+    const identity = { ...found, directoryId, incarnation: beginIncarnation(found.incarnation) };
     await reserve.withSpace(() => writeIdentity(memberDirectory, identity));
     return { identity, disk, backend, segments, walDirectory, lock, reserve, points, witness };
   } catch (error) {

@@ -91,7 +91,7 @@ export interface StoredIdentity {
   readonly contacts: readonly MemberRecord[];
   /** Last incarnation that started on this directory; see core/raft/recovery/next-incarnation.ts. */
   readonly incarnation: number;
-  /** Random, from the first start on. Copies of the directory share it. It names the witness: see witness.ts. */
+  /** Stored at the first start. Copies of the directory share it. It names the witness: see witness.ts. */
   readonly directoryId?: string;
   /** Restored from a snapshot, with a generated token: --initial-cluster-token may differ then. */
   readonly isRestored?: boolean;

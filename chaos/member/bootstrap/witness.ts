@@ -1,4 +1,5 @@
-import { lstatSync, mkdirSync, readdirSync, rmSync } from "node:fs";
+import { hash } from "node:crypto";
+import { lstatSync, mkdirSync, readdirSync, rmSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { messageOf } from "../../../core/text.ts";
@@ -7,6 +8,15 @@ import type { Log } from "../log/log.ts";
 import type { StoredIdentity } from "./identity.ts";
 
 const recordsMax = 1_000;
+
+/**
+ * Returns the id for a directory that `etcdutl` or release 0.6.0 has written without one. A rollback to an image from
+ * before the id was stored gives the same id again.
+ */
+export function firstDirectoryId(memberDirectory: string, { clusterId, memberId }: StoredIdentity): string {
+  const { ino, birthtimeNs } = statSync(memberDirectory, { bigint: true });
+  return hash("sha256", `${clusterId} ${memberId} ${ino} ${birthtimeNs}`).slice(0, 36);
+}
 
 export class Witness {
   readonly #drillPath: string | undefined;

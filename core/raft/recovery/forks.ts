@@ -9,10 +9,11 @@
  * Tests: the interaction files whose names begin with `fork-`.
  */
 import { reached } from "../../coverage/reached.ts";
+import type { MemberId } from "../../ids.ts";
 import { contradictsCommitted, differAt, isSameLeadership, termStartAt, termWithTwoLeaders } from "../lineage.ts";
 import type { Entry, HelloReply, LeaderMessage, Lineage, PreVote, RaftMessage, Vote } from "../message.ts";
 import { majorityOf } from "../quorum.ts";
-import type { Fork, MemberState } from "./recovery-state.ts";
+import type { Fork, MemberState, Rivals } from "./recovery-state.ts";
 
 /** The rivals are forgotten when all of them have been silent for this many election timeouts. */
 const silenceTimeouts = 2;
@@ -20,7 +21,7 @@ const silenceTimeouts = 2;
 /** Whether the sender leads another history. The message must be dropped then. */
 export function leadsOtherHistory(state: MemberState, message: LeaderMessage): boolean {
   const { from, term, lineage = [] } = message;
-  const { log, recovery } = state;
+  const { log } = state;
   // The logs show later which of the two leaders of this term has another history.
   if (term === state.term && (state.leaderId ?? from) !== from) return true;
   // In steady operation, the log already has the leader's first entry.
@@ -30,15 +31,24 @@ export function leadsOtherHistory(state: MemberState, message: LeaderMessage): b
   const fork = forkOf(state, message, lineage, isDeposed ? undefined : log.commitIndex);
   if (fork !== undefined) return recordRival(state, fork, { leads: true });
   if (isDeposed || termStartAt(lineage, log.commitIndex) !== undefined) return false;
-  // The lineage begins too late, or the leader runs release 0.6.0. The voters could then prove nothing either.
+  return contradictsByTerms(state, message);
+}
+
+/** The lineage begins too late, or the leader runs release 0.6.0. Its heartbeats show nothing, so it is remembered. */
+function contradictsByTerms(state: MemberState, message: LeaderMessage): boolean {
+  const { from, term } = message;
+  const { log, recovery } = state;
+  if (recovery.rivals?.termWithoutLineage === term) return recordRival(state, recovery.rivals.fork, { leads: true });
   const place = placesIn(message).find((each) => contradictsCommitted(log, each));
-  if (place !== undefined)
-    recovery.divergence ??= { type: "entries", from, index: Math.min(place.index, log.commitIndex) };
-  return place !== undefined;
+  if (place === undefined) return false;
+  const fork: Fork = { type: "entries", from, index: Math.min(place.index, log.commitIndex) };
+  rivalsOf(state, fork).termWithoutLineage = term;
+  return recordRival(state, fork, { leads: true });
 }
 
 function placesIn(message: LeaderMessage): readonly Pick<Entry, "index" | "term">[] {
   if (message.type === "snapshotChunk") return [{ index: message.snapshotIndex, term: message.snapshotTerm }];
+  if (message.type === "readIndexReply") return [{ index: message.readIndex, term: message.term }];
   return message.type === "append" ? [{ index: message.prevIndex, term: message.prevTerm }, ...message.entries] : [];
 }
 
@@ -50,10 +60,16 @@ export function campaignsInOtherHistory(state: MemberState, request: PreVote | V
 
 /** Whether the sender has another history. What it knows of this member then describes that history. */
 export function answersFromOtherHistory(state: MemberState, reply: HelloReply): boolean {
-  const { log } = reply;
-  const fork = log && forkOf(state, reply, log.lineage, Math.min(state.log.commitIndex, log.commitIndex));
-  if (fork === undefined) state.recovery.rivals?.ids.delete(reply.from);
-  return fork !== undefined && recordRival(state, fork, reply);
+  const { from, term, log } = reply;
+  const index = Math.min(state.log.commitIndex, log?.commitIndex ?? 0);
+  const fork = log && forkOf(state, reply, log.lineage, index);
+  if (fork !== undefined) return recordRival(state, fork, reply);
+  const { rivals } = state.recovery;
+  // A voter in the term of a leader without a lineage counts for that leader, unless it shows this member's history.
+  const isCompared = [log?.lineage ?? [], state.log.lineage].every((each) => termStartAt(each, index) !== undefined);
+  if (rivals?.termWithoutLineage === term && !isCompared) countRival(state, rivals, from);
+  else rivals?.ids.delete(from);
+  return false;
 }
 
 /** @param index an entry that is committed here, and that the sender must have in the same history */
@@ -70,16 +86,23 @@ function forkOf(
 
 function recordRival(state: MemberState, fork: Fork, { leads }: { readonly leads: boolean }): true {
   reached("recovery/other-history-met");
-  const { recovery, cluster } = state;
-  recovery.rivals ??= { fork, hasLeader: false, ids: new Set(), silentTicks: 0 };
-  const { rivals } = recovery;
+  const rivals = rivalsOf(state, fork);
   if (leads || !rivals.hasLeader) rivals.fork = fork;
   rivals.hasLeader ||= leads;
   rivals.silentTicks = 0;
-  if (cluster.voterIds.includes(fork.from)) rivals.ids.add(fork.from);
+  countRival(state, rivals, fork.from);
+  return true;
+}
+
+function rivalsOf({ recovery }: MemberState, fork: Fork): Rivals {
+  recovery.rivals ??= { fork, hasLeader: false, ids: new Set(), silentTicks: 0 };
+  return recovery.rivals;
+}
+
+function countRival({ recovery, cluster }: MemberState, rivals: Rivals, id: MemberId): void {
+  if (cluster.voterIds.includes(id)) rivals.ids.add(id);
   const isOutvoted = rivals.hasLeader && rivals.ids.size >= majorityOf(cluster.voterIds.length);
   if (isOutvoted) recovery.divergence ??= rivals.fork;
-  return true;
 }
 
 export function tickRivals({ recovery, config }: MemberState): void {

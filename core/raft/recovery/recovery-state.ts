@@ -181,6 +181,8 @@ export interface Rivals {
   /** The last evidence, of a leader if there is one. */
   fork: Fork;
   hasLeader: boolean;
+  /** The term of a leader whose lineage cannot be compared, so that only its entries have shown the fork. */
+  termWithoutLineage?: Term;
   /** The voters among them. */
   readonly ids: Set<MemberId>;
   silentTicks: number;

@@ -74,6 +74,12 @@ export class Ledger {
       fail("two-histories", member, `serves a read that ${leader.name} has confirmed, but has applied other entries`);
   }
 
+  /** The leader serves reads from its own state once a majority has confirmed it. */
+  checkConfirmation(member: Member, leader: Member): void {
+    if (member.ownHistory === undefined && !isOneHistory(member.state, leader.state))
+      fail("two-histories", member, `confirms a read of ${leader.name}, but has applied other entries`);
+  }
+
   answered(member: Member, raft: Raft, reply: HelloReply): void {
     // The other members cannot tell whether a sole voter has their history.
     if (!this.hasLoss || member.ownHistory !== undefined || isSoleVoter(raft.configuration, raft.id)) return;

@@ -105,6 +105,10 @@ export class Observer implements ProcessObserver {
       ledger.voted(message.term, message.to, answers.holdings(ledger));
     else if (message.type === "appendAccepted")
       answers.hasCaughtUp ||= raft.termAt(message.matchIndex) === message.term;
+    else if (message.type === "heartbeatReply" && message.readRound > 0 && !message.isRecovering) {
+      const leader = history.of(message.to).member;
+      if (leader?.isLeader === true && leader.raft?.term === message.term) ledger.checkConfirmation(member, leader);
+    }
   }
 
   sent(message: RaftMessage): void {

@@ -2,6 +2,8 @@
  * n2 is down while n1 and n3 acknowledge writes. Both are killed, and the volume of n3 is rolled back to before those
  * writes. No member remembers what n3 has acknowledged.
  */
+import { cpSync, readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
 import { expect, test } from "vitest";
 import { expectReadable, expectStop, fatalLineOf, flagsOf, type Machine, machines, serves } from "./machines.ts";
 
@@ -67,4 +69,27 @@ test("after a reboot without the holder, the others continue, and the holder kee
   await n3.put("later", 1);
   expect([await n2.count("other"), await n3.count("other"), await n2.count("alone")]).toEqual([30, 30, 0]);
   await expectReadable(n1, reader);
+});
+
+test("a rollback to an image from before the directory had an id is noticed", async () => {
+  const [n1] = await machines();
+  n1.cluster = flagsOf([n1], "new");
+  await serving(n1);
+  await n1.kill();
+  const path = join(n1.data, "member", "identity.json");
+  const old = JSON.stringify({ ...JSON.parse(readFileSync(path, "utf8")), directoryId: undefined });
+  writeFileSync(path, old);
+  await serving(n1);
+  expect(n1.process?.log).not.toContain("was rolled back");
+  await n1.kill();
+  writeFileSync(path, old);
+  await n1.start().logged("the data directory was rolled back");
+});
+
+test("a copy that is tried out as a new cluster does not put its original in doubt", async () => {
+  const { n2, n3, reader } = await afterWrites();
+  cpSync(n3.data, reader.data, { recursive: true });
+  await reader.start({ flags: ["--name=n3", "--force-new-cluster"] }).logged(serves);
+  await serving(n2, n3);
+  expect(await n2.count("alone")).toBe(20);
 });
