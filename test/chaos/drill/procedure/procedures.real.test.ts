@@ -119,6 +119,18 @@ test("Ctrl-C reaches the command, waits for its end, checks the history, and sta
   expect(code).toBe(130);
 });
 
+test.each([
+  ["hangs", "touch seen; sleep 200", ["quorum-lost", "steady-failed"]],
+  ["has failed", "(sleep 2; touch seen) & exit 3", ["procedure-failed", "quorum-lost", "steady-failed"]],
+])("Ctrl-C keeps the earlier violations of a command that %s", async (_, end, expected) => {
+  const script = `touch broken; node stop n1; node stop n2; sleep 4; ${end}`;
+  const { cwd, child, ended } = await drill(script, { "keep-quorum": true, steady: "test ! -e broken" });
+  await waitUntil(() => existsSync(join(cwd, "seen")) || child.exitCode !== null, "the loss of the quorum");
+  child.kill("SIGINT");
+  const { code, stderr, rules } = await ended;
+  expect({ code, rules }, stderr).toEqual({ code: 1, rules: expected });
+});
+
 test("the command and its log go on after the drill is killed", async () => {
   const script = `touch started; until [ -e killed ]; do sleep 0.1; done; echo late`;
   const { cwd, child, ended } = await drill(script);

@@ -67,7 +67,7 @@ export async function openProcedure(
         observer.close();
         [away] = await Promise.all([absences.close(), voters.close()]);
       });
-      const period = { fromMs: cycle.beganMs, toMs: performance.now() };
+      const closedMs = performance.now();
       const denied = file.nodes.filter((node) => service.denialAt?.(node) !== undefined);
       const leader = await service.cluster.leader();
       const last = tests && (await endOf(tests, cycle));
@@ -75,15 +75,17 @@ export async function openProcedure(
       const comparison = tests && last ? compareWithStart(tests.start, last) : comparisonOfStore(file, cycle);
       const { reads, denials } = observer;
       const electionsMs = serviceLimitMsOf(service);
-      const found = quorumLossesOf({
+      const lossesUntil = (toMs: number) => quorumLossesOf({
         nodes: file.nodes.map((node) => ({ name: node.name, serves: observer.of(node).serves })),
-        ...{ absences: away, voters: voters.samples, period, electionsMs },
+        ...{ absences: away, voters: voters.samples, period: { fromMs: cycle.beganMs, toMs }, electionsMs },
         calls: service.readsNeedMajority
           ? { type: "reads", reads, deniedMs: denials.map(({ atMs }) => atMs) }
           : { type: "writes", writes: writes() },
       });
+      const found = lossesUntil(closedMs);
       excused = found.losses;
       const losses = found.losses.map(lossText);
+      const ownLosses = cycle.wasCommandHit ? lossesUntil(cycle.undisturbedUntilMs).losses.map(lossText) : losses;
       const unproven = unprovenTexts(found.unproven);
       const unseen = found.unseen.map((it) =>
         unseenText(it, electionsMs, denials.find(({ atMs }) => atMs > it.fromMs)?.reason),
@@ -106,7 +108,7 @@ export async function openProcedure(
         notes: [
           ...(end ? [`the command ${endText(end)} after ${secondsText(end.ms)}; its output is in ${logFile}`] : []),
           ...comparison.notes,
-          ...(file.keepsQuorum ? [] : losses),
+          ...(file.keepsQuorum && !cycle.wasCommandHit ? [] : losses),
           ...(file.keepsQuorum ? [] : unproven),
         ],
         ...(end && { procedure: { command: lineOf(words), exitCode: end.exitCode, signal: end.signal } }),
@@ -119,7 +121,7 @@ export async function openProcedure(
       const check = checkProcedure(cycle, {
         ...comparison,
         doubts: [...(file.keepsQuorum ? [...unproven, ...unseen] : []), ...comparison.doubts, ...unreached],
-        losses: file.keepsQuorum ? losses : [],
+        losses: file.keepsQuorum ? ownLosses : [],
         well: tests ? wellText : "each node served afterwards",
       });
       const revise = (checks: readonly CheckResult[]): CheckResult[] => [
@@ -151,18 +153,23 @@ interface Findings extends Comparison {
   readonly well: string;
 }
 
+/**
+ * After an interruption, it leaves out only what the signal can have caused: the failure of a command that has got it, and the
+ * absence of a node that has not had its time.
+ */
 function checkProcedure(cycle: ProcedureCycle, { damages, absences, doubts, losses, well }: Findings): CheckResult {
-  const { end, problem, unsteady, isComplete } = cycle;
-  // The signal that has interrupted the drill has also reached the command.
-  if (end === undefined || !isComplete)
-    return unknownResult(procedureEvent, 0, problem ?? "the run was interrupted before the nodes served again");
+  const { end, problem, unsteady, isComplete, wasCommandHit, undisturbedUntilMs } = cycle;
+  const interrupted = "the run was interrupted before the nodes served again";
+  if (end === undefined) return unknownResult(procedureEvent, 0, problem ?? interrupted);
+  const hasFailed = end.exitCode !== 0 && !wasCommandHit;
   const violations = [
     ...damages,
-    ...(end.exitCode === 0 ? [] : [violationBy("procedure-failed", `the command ${endText(end)}; read ${commandLog}`)]),
-    ...absences,
+    ...(hasFailed ? [violationBy("procedure-failed", `the command ${endText(end)}; read ${commandLog}`)] : []),
+    ...(isComplete ? absences : []),
     ...losses.map((text) => violationBy("quorum-lost", `${text}; if you expect that, set keep-quorum: false`)),
-    ...(unsteady === undefined ? [] : [violationBy("steady-failed", unsteady)]),
+    ...(unsteady && unsteady.atMs < undisturbedUntilMs ? [violationBy("steady-failed", unsteady.text)] : []),
   ];
+  if (violations.length === 0 && !isComplete) return unknownResult(procedureEvent, 0, interrupted);
   if (violations.length === 0 && doubts.length > 0) return unknownResult(procedureEvent, 1, doubts.join("; "));
   return resultOf(procedureEvent, violations, 1, `the command succeeded, and ${well}`);
 }

@@ -23,6 +23,8 @@ const warmUpMs = 2_000;
 const tellEveryMs = 15_000;
 /** The time in which the clients of the load reach a member that serves. */
 const reconnectMs = 10_000;
+/** A terminal or a job runner can signal the command, or `steady`, a moment before the drill. */
+const signalSpreadMs = 500;
 
 /** Returns whether the wait for these nodes goes on. */
 type Wait = (awaited: readonly string[]) => boolean;
@@ -49,7 +51,7 @@ export class ProcedureCycle implements FaultCycle {
   /** Why the command has not run. */
   problem: string | undefined;
   /** The first failure of the command `steady`. */
-  unsteady: string | undefined;
+  unsteady: { readonly text: string; readonly atMs: number } | undefined;
   /** The nodes that did not serve at the end of the last wait. */
   away: readonly Node[] = [];
   /** The last survey of the wait after the command, if a voter did not serve in time. */
@@ -62,21 +64,36 @@ export class ProcedureCycle implements FaultCycle {
   readonly #runCommand: () => Promise<CommandEnd>;
   readonly #steady: Steady;
   #running: Promise<void> | undefined;
+  #signalMs = Infinity;
   readonly #closing = new AbortController();
-  /** Aborted: the command must not start, and its end proves nothing. */
+  /** Aborted: the command must not start, and each wait ends soon. */
   readonly #ending: AbortSignal;
 
   constructor(file: NodesFile, { observer, tests, signal, runCommand }: Surroundings) {
     this.#ending = AbortSignal.any([signal, this.#closing.signal]);
+    const noteSignal = (): void => {
+      this.#signalMs = performance.now();
+    };
+    signal.addEventListener("abort", noteSignal, { signal: this.#closing.signal });
     this.#file = file;
     this.#observer = observer;
     this.#tests = tests;
     this.#runCommand = runCommand;
     this.slowness = observer.slowness;
     this.#steady = new Steady(file, (problem) => {
-      this.unsteady = problem;
+      this.unsteady = { text: problem, atMs: performance.now() };
       process.stderr.write(`faultline: ${problem}\n`);
     });
+  }
+
+  /** The signal that has interrupted the run cannot have caused anything before this time. */
+  get undisturbedUntilMs(): number {
+    return this.isComplete ? Infinity : this.#signalMs - signalSpreadMs;
+  }
+
+  /** Whether that signal may have reached the command. */
+  get wasCommandHit(): boolean {
+    return this.beganMs + (this.end?.ms ?? 0) > this.undisturbedUntilMs;
   }
 
   readonly procedure = (record: (step: string) => void): Work =>
@@ -113,7 +130,7 @@ export class ProcedureCycle implements FaultCycle {
     const { commandSeconds } = this.#file;
     await pause(warmUpMs);
     this.away = await this.#awayAfter(commandSeconds * 1_000);
-    const reason = this.away[0] === undefined ? this.unsteady : `${this.away[0].name} does not serve`;
+    const reason = this.away[0] === undefined ? this.unsteady?.text : `${this.away[0].name} does not serve`;
     if (this.#ending.aborted) return;
     if (reason !== undefined) {
       this.problem = `the command was not started, because ${reason}`;
