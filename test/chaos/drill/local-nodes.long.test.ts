@@ -83,10 +83,14 @@ describe("three nodes of stock etcd", () => {
 
   test("a restored follower comes back with the data of the others", async () => {
     const faults = [at(500).copyDisk("follower", "$(a b)"), at(3_000).restoreDisk("$(a b)"), at(3_500).restart("all")];
-    const { code, stderr, run } = await (await startNodes())(faults, {
-      copy: "kill -STOP $(cat {container}.pid); cp -a {container} {copy}; kill -CONT $(cat {container}.pid)",
-      restore: "mv {container} aside; mv {copy} {container}",
-    }).ended;
+    const { code, stderr, run } = await (await startNodes())(
+      faults,
+      {
+        copy: "kill -STOP $(cat {container}.pid); cp -a {container} {copy}; kill -CONT $(cat {container}.pid)",
+        restore: "mv {container} aside; mv {copy} {container}",
+      },
+      { "on-old-data": "panics" },
+    ).ended;
     expect(stderr).toMatch(/did not serve on its old data, so the drill moved the leadership/);
     expect(run.checks).toContainEqual(check("replicas", "holds"));
     expect({ code, run }, stderr).toMatchObject({ code: 0, run: { cluster: allServe } });

@@ -19,6 +19,7 @@ import { FaultLog } from "../../../scenarios/drive/fault-log.ts";
 import { Faults } from "../../../scenarios/drive/faults.ts";
 import { halted } from "../../../scenarios/drive/paced-faults.ts";
 import { launch, ready } from "../../../scenarios/drive/work.ts";
+import { doubtsIn } from "../../../scenarios/findings/untested.ts";
 import type { PlannedFault } from "../../../scenarios/plan/faults.ts";
 import { catchOutput } from "../../kit/printed.ts";
 import { temporaryFolder } from "../../kit/temporary-folder.ts";
@@ -243,6 +244,25 @@ test("a node that fails on its old data gets a new leader and a second start, an
   expect(sent()).toEqual(["copy n2", "copy n3", "kill n2", "restore n2", "start n2", "start n2"]);
   expect((await close()).cluster.notes[0]).toContain("moved the leadership to n3");
 });
+
+const idleRestore = { copy: ":", restore: ":" };
+const [failedStart, noEffect] = ["n2 did not serve on its old data", "the command restore had no visible effect"];
+
+test.each([
+  ["fails", undefined, [failedStart], snapshots],
+  ["fails", "recovers", [failedStart], snapshots],
+  ["fails", "panics", [], snapshots],
+  ["serves at once", undefined, [noEffect], idleRestore],
+  ["serves at once", "panics", [noEffect], idleRestore],
+  ["serves at once", "recovers", [], idleRestore],
+])(
+  "a restored node without a log %s: with on-old-data: %s, the doubts are %j",
+  async (_, declared, names, commands) => {
+    const { make, close } = await nodesWith(commands, () => ({ "on-old-data": declared }));
+    await make(now.copyDisk("n2", "a"), now.restoreDisk("a"), now.restart("n2"));
+    expect(doubtsIn(await close()).map(({ name }) => name)).toEqual(names);
+  },
+);
 
 test("only the panic tocommit is excused, and only at the restored node", async () => {
   const { make, endOf, path } = await nodesWith({ copy: ":", restore: ":" });

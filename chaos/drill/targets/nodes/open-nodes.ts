@@ -3,7 +3,6 @@
  * machines, and at the end repairs them and states what is left. A node that stays away is a result, and no error.
  */
 import { type CheckResult, resultOf, unknownResult } from "../../../../scenarios/check/verdict.ts";
-import type { Untested } from "../../../../scenarios/findings/untested.ts";
 import type { ClusterState } from "../../../../scenarios/run.ts";
 import type { ClusterOptions } from "../../members/cluster-options.ts";
 import { withoutMissedLimits } from "../../observe/busy-machine.ts";
@@ -55,7 +54,7 @@ export async function openNodes(nodes: Nodes, options: ClusterOptions): Promise<
     async close() {
       const wasAway = recovery.away.size > 0 || health.hitMs.size > 0;
       await cycle.close().finally(() => observer.close());
-      const untested = [...(await processes.close()), ...gapsOfRestore(cycle, processes)];
+      const untested = [...(await processes.close()), ...recovery.gaps];
       const repaired = await repairAndDescribe(nodes, cycle, await apparentFaultsOf(cycle, observer));
       const { tests } = nodes.service;
       const comparison = tests && (await compareAtEnd(tests, repaired.problem === undefined ? healthyWithinMs : 0));
@@ -119,12 +118,6 @@ async function repairAndDescribe(
     notes: [...cycle.lengths.notes, ...cycle.health.notes, ...cycle.recovery.notes, ...copies, ...notes],
     ...(problem && { problem }),
   };
-}
-
-function gapsOfRestore({ recovery: { restored } }: NodeCycle, { crashed }: NodeProcesses): Untested[] {
-  if (restored?.node.commands.restore === undefined || crashed.has(restored.node)) return [];
-  const reason = `the drill cannot see whether your command restore has given ${restored.node.name} its old data`;
-  return [{ kind: "check", name: "faults-take-effect", reason, isLasting: true }];
 }
 
 async function compareAtEnd(tests: ClusterTests, withinMs: number): Promise<Comparison> {

@@ -243,6 +243,7 @@ export class NodeCycle implements Omit<FaultCycle, "carryOut"> {
     if (first.damage === "copy") {
       const lack = await this.#handOver(first.node);
       if (lack !== undefined) return { lack };
+      await this.recovery.noteCopy();
     }
     const serving = servingOf(file, [...control.due, ...faults]);
     const away = faults.flatMap(({ node, peer }) => (peer === undefined || !serving.includes(node) ? node : []));

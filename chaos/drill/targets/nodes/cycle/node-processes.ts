@@ -63,6 +63,16 @@ export class NodeProcesses {
     if (log === undefined || log.whyBlind !== undefined) this.of(node).started();
   }
 
+  /** Whether the drill has read all that the node's server has logged. */
+  hasWholeLog({ name }: Node): boolean {
+    return this.#whyLogIsMissing(name) === undefined && !this.of({ name }).logsElsewhere;
+  }
+
+  #whyLogIsMissing(name: string): string | undefined {
+    const log = this.#logs.get(name);
+    return log === undefined ? "it has no preset" : (log.whyBlind ?? log.problem ?? this.of({ name }).logProblem);
+  }
+
   /** The node's whole machine may have been restored. */
   skipLog(node: Node): void {
     const server = this.of(node);
@@ -77,8 +87,7 @@ export class NodeProcesses {
     await pause(lastLinesMs);
     await Promise.all([...this.#logs.values()].map((log) => log.close()));
     return [...this.#processes].flatMap(([name, server]): Untested[] => {
-      const log = this.#logs.get(name);
-      const problem = log === undefined ? "it has no preset" : (log.whyBlind ?? log.problem ?? server.logProblem);
+      const problem = this.#whyLogIsMissing(name);
       server.flush();
       const reason = `the drill lacks all or a part of the log of ${name}: ${problem}`;
       if (problem !== undefined) return [{ kind: "check", name: stayUpCheck, reason }];

@@ -2,9 +2,11 @@
  * Waits until the nodes serve after their repairs, and helps a node that has got an old copy of its data.
  *
  * Stock etcd panics on such data, because its leader remembers a longer log. A new leader remembers nothing, and sends the
- * node all that it lacks. So the drill moves the leadership, and starts the node again.
+ * node all that it lacks. So the drill moves the leadership, and starts the node again. Only that panic in its log, or
+ * the file's `on-old-data`, explains why the node has needed this help.
  */
 import type { End } from "../../../../../scenarios/drive/process-ends.ts";
+import { doubtOf, type Untested } from "../../../../../scenarios/findings/untested.ts";
 import { ClusterError } from "../../../../cluster/cluster-error.ts";
 import { isStalePanic, stalePanicText } from "../../../faults/unpromised.ts";
 import { returnMsOf } from "../control/node-commands.ts";
@@ -41,10 +43,41 @@ export class Recovery {
   readonly #nodes: Nodes;
   readonly #observers: Observers;
   #hasPanicked = false;
+  #leaderAtCopy: string | undefined;
+  /** What came of the first start on the old data. A new leader takes any member back. */
+  #firstStart: "failed" | "served" | "servedUnderNewLeader" | undefined;
 
   constructor(nodes: Nodes, observers: Observers) {
     this.#nodes = nodes;
     this.#observers = observers;
+  }
+
+  async noteCopy(): Promise<void> {
+    this.#leaderAtCopy = await this.#nodes.service.cluster.leader(probeMs);
+  }
+
+  /** What the drill cannot explain of the restore, or has not seen of it. Call it when the logs are closed. */
+  get gaps(): Untested[] {
+    const [{ path, onOldData }, { processes }, node] = [this.#nodes.file, this.#observers, this.restored?.node];
+    // The check of crashes judges an end that a log has shown.
+    if (node === undefined || this.#firstStart === undefined || processes.crashed.has(node)) return [];
+    const unseen = (reason: string): Untested[] => [
+      { kind: "check", name: "faults-take-effect", reason: `${reason}, and relies on on-old-data`, isLasting: true },
+    ];
+    if (this.#firstStart === "failed") {
+      const name = `${node.name} did not serve on its old data`;
+      if (processes.hasWholeLog(node))
+        return [doubtOf(name, "its log shows no crash; read that log, or raise command-timeout")];
+      if (onOldData === "panics") return unseen(`the drill cannot see why ${name}`);
+      const remedy = `if it has etcd's panic "tocommit is out of range", set on-old-data: panics in ${path}`;
+      return [doubtOf(name, `the drill cannot read its log; ${remedy}`)];
+    }
+    if (node.commands.restore === undefined) return [];
+    if (onOldData === "recovers" || (onOldData === "panics" && this.#firstStart === "servedUnderNewLeader"))
+      return unseen(`the drill cannot see whether your command restore has given ${node.name} its old data`);
+    const remedy = `correct that command, or set on-old-data: recovers in ${path} if your server recovers by itself`;
+    const reason = `${node.name} served at once, whereas stock etcd panics on old data; ${remedy}`;
+    return [doubtOf("the command restore had no visible effect", reason)];
   }
 
   beginRestore(fault: NodeFault): void {
@@ -123,9 +156,12 @@ export class Recovery {
     const isOfPreset = node.commands.restore === undefined;
     const firstMs = isOfPreset ? limitMs : silentElectionsMax * service.failoverMs;
     const hasCrashed = (): boolean => processes.crashed.has(node);
-    const serves =
-      (await this.#serves(node, firstMs, hasCrashed)) ||
-      ((await this.#startUnderNewLeader(node)) && (await this.#serves(node, limitMs)));
+    const servesAtOnce = await this.#serves(node, firstMs, hasCrashed);
+    if (!servesAtOnce) this.#firstStart = "failed";
+    else
+      this.#firstStart =
+        (await service.cluster.leader(probeMs)) === this.#leaderAtCopy ? "served" : "servedUnderNewLeader";
+    const serves = servesAtOnce || ((await this.#startUnderNewLeader(node)) && (await this.#serves(node, limitMs)));
     for (const problem of await control.repair((it) => it === fault, !serves)) onFailure(problem);
     this.#endRestore(fault);
     if (!isOfPreset) return;
@@ -142,8 +178,6 @@ export class Recovery {
       const leader = await service.moveLeadership?.(file.nodes.filter((it) => it !== node));
       this.notes.push(`${what}, so the drill moved the leadership to ${leader} and started ${node.name} again`);
       if (this.#hasPanicked) this.notes.push(`that crash is ${stalePanicText}`);
-      else if (!processes.crashed.has(node))
-        this.notes.push(`the drill has seen no crash in a log, but the likely cause is ${stalePanicText}`);
     } catch (error) {
       if (!(error instanceof ClusterError)) throw error;
       onFailure(`${what}, and the leadership could not be moved: ${error.message}`);

@@ -16,6 +16,7 @@ import {
   listOf,
   matching,
   objectOf,
+  oneOfTexts,
   type Shape,
   trueOrFalse,
   type ValidationIssue,
@@ -70,6 +71,8 @@ export interface NodesFile {
   readonly allowed: readonly CountedKind[];
   readonly keepsQuorum: boolean;
   readonly failoverLimitMs: number | undefined;
+  /** What the server does on an old copy of its data. It counts only where the drill cannot see that itself. */
+  readonly onOldData: "panics" | "recovers" | undefined;
   /** A command for the drill's machine that succeeds as long as the operator's application works. */
   readonly steady: string | undefined;
 }
@@ -120,6 +123,7 @@ const file = objectOf(
     allow: listOf(faultNameShape(nodesMenu)),
     "keep-quorum": trueOrFalse,
     "failover-limit": wholeNumber({ min: 100, max: 3_600_000 }),
+    "on-old-data": oneOfTexts(["panics", "recovers"]),
     steady: text,
     "ssh-options": listOf(word),
     "election-timeout": wholeNumber({ min: 10, max: 50_000 }),
@@ -208,6 +212,7 @@ export function readNodesFile(path: string): NodesFile {
     // Each fault of a sole voter takes the quorum.
     keepsQuorum: written["keep-quorum"] ?? nodes.length > 1,
     failoverLimitMs: written["failover-limit"],
+    onOldData: written["on-old-data"],
     steady: written.steady,
   };
 }

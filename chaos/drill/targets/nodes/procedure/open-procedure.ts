@@ -75,13 +75,14 @@ export async function openProcedure(
       const comparison = tests && last ? compareWithStart(tests.start, last) : comparisonOfStore(file, cycle);
       const { reads, denials } = observer;
       const electionsMs = serviceLimitMsOf(service);
-      const lossesUntil = (toMs: number) => quorumLossesOf({
-        nodes: file.nodes.map((node) => ({ name: node.name, serves: observer.of(node).serves })),
-        ...{ absences: away, voters: voters.samples, period: { fromMs: cycle.beganMs, toMs }, electionsMs },
-        calls: service.readsNeedMajority
-          ? { type: "reads", reads, deniedMs: denials.map(({ atMs }) => atMs) }
-          : { type: "writes", writes: writes() },
-      });
+      const lossesUntil = (toMs: number) =>
+        quorumLossesOf({
+          nodes: file.nodes.map((node) => ({ name: node.name, serves: observer.of(node).serves })),
+          ...{ absences: away, voters: voters.samples, period: { fromMs: cycle.beganMs, toMs }, electionsMs },
+          calls: service.readsNeedMajority
+            ? { type: "reads", reads, deniedMs: denials.map(({ atMs }) => atMs) }
+            : { type: "writes", writes: writes() },
+        });
       const found = lossesUntil(closedMs);
       excused = found.losses;
       const losses = found.losses.map(lossText);
