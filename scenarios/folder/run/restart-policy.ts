@@ -3,11 +3,11 @@
  *
  * Faultline acts as the operator of each container that one of its faults has ended or may end, and keeps starting it: its
  * start can fail only because another fault still keeps its database down. The order of the first starts is a race in
- * Docker, so a failure there is only listed.
+ * Docker, so Faultline starts a container again that fails there. If Docker would not, that is a doubt.
  */
 
 import { isSuccess } from "../../drive/exit.ts";
-import type { Untested } from "../../findings/untested.ts";
+import { doubtOf, type Untested } from "../../findings/untested.ts";
 import { type Fault, faultTable } from "../../plan/faults.ts";
 import type { TestFolder } from "../folder.ts";
 import type { ServiceEnd } from "./service-ends.ts";
@@ -18,7 +18,7 @@ export const restartRemedyOf = (name: string): string =>
 
 /** One for each run. */
 export class RestartPolicy {
-  /** By name: the differences from Docker. */
+  /** By name: the doubts. */
   readonly untested = new Map<string, Untested>();
   readonly #folder: TestFolder;
   readonly #operated = new Set<string>();
@@ -36,10 +36,10 @@ export class RestartPolicy {
   /** Takes an exit before the drivers. */
   noteEarlyExit(end: ServiceEnd): void {
     if (this.#restarts(end, 1)) return;
-    const name = `restart of ${end.name} in its first start`;
+    const name = `${end.name} exits in its first start`;
     const reason =
       "Faultline has started it again, which Docker would not; give it `restart`, or let it depend on the health of the services that it needs";
-    this.untested.set(name, { kind: "key", name, reason, isLasting: true });
+    this.untested.set(name, doubtOf(name, reason));
   }
 
   /** Takes each later exit. */

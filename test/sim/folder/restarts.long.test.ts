@@ -34,8 +34,15 @@ describe.skipIf(lack)(`the peer of a service${lack ? ` (${lack})` : ""}`, () => 
   });
 
   test("a start by Faultline may fail", async () => {
-    const folder = composeFolder({ db, worker }, files);
+    const patient = sh("until echo | nc db 80; do sleep 0.1; [ ! -e /up ] || exit 1; done; >/up; sleep 9999");
+    const folder = composeFolder({ db, worker: patient }, files);
     expect((await runOf(folder, [kill("db"), kill("worker", 1_000)])).verdict).toBe("holds");
+  });
+
+  test("a lost race of the first start is a doubt, unless Docker would start the container again", async () => {
+    const verdictWith = async (keys: object) =>
+      (await runOf(composeFolder({ db, worker: { ...worker, ...keys } }, files), [kill("worker", 1_000)])).verdict;
+    expect([await verdictWith({}), await verdictWith({ restart: "on-failure:9" })]).toEqual(["unknown", "holds"]);
   });
 
   test("a search never repeats a container that ends successfully without faults", async () => {
