@@ -80,7 +80,7 @@ const rulesByHarm: { readonly [harm: string]: string } = {
     write-sent-to-lost-leader writes-not-forwarded never-answered`,
   "writes pause without need": `leader-disturbed leader-gives-up campaign-late vote-refused voter-ignored transfer-failed
     successor-is-behind quorum-not-used waits-for-one-disk`,
-  "a failover takes too long": "failover-limit",
+  "the writes stop for too long": "failover-limit",
   "a change of members can cost the quorum": "unsafe-request-accepted promotion-too-early promotion-unchecked",
   "a learner is never promoted": "promotion-overdue",
   "an upgrade or a downgrade goes wrong": "version-too-high version-overdue release-overdue",

@@ -72,7 +72,7 @@ export const furtherChecks: { readonly [name: string]: FurtherCheck } = {
   },
   procedure: {
     meaning:
-      "On your own nodes, the command after -- succeeds, steady does not fail, and the cluster ends as well as it began. With keep-quorum, it keeps its quorum.",
+      "On your own nodes, the command after -- succeeds, steady does not fail, and the cluster ends as well as it began. It keeps its quorum, unless keep-quorum is false.",
     addedBy: ["drill"],
   },
   situations: {

@@ -47,7 +47,7 @@ export function checkFailoverLimit(
     ? excused.reduce((left, period) => left.flatMap((gap) => partsOutside(gap, period)), all)
     : all;
   const tooLong = gaps.filter((gap) => gap.provenMs > limitMs || (gap.end === "never" && isComplete && !isDefault));
-  const limit = isDefault ? `${limitMs} ms, which no election needs; ${remedy}` : `${limitMs} ms`;
+  const limit = isDefault ? `${limitMs} ms, which is longer than any election; ${remedy}` : `${limitMs} ms`;
   const violations = tooLong
     .filter(({ fromMs }) => fromMs + limitMs < hitMs)
     .sort((a, b) => lengthMsOf(b) - lengthMsOf(a))

@@ -9,13 +9,15 @@ import { ClusterError } from "../../cluster/cluster-error.ts";
 import { capabilitiesFrom } from "../machine/abilities.ts";
 import { Cluster, emptyRead } from "../members/cluster.ts";
 import type { ClusterOptions } from "../members/cluster-options.ts";
+import { standardElectionTimeoutMs } from "./nodes/file/nodes-file.ts";
+import { serviceLimitMsOf } from "./nodes/observe/health.ts";
 import type { OpenTarget, Target } from "./target.ts";
 
 const whyNot = "the cluster was running before the drill, which does not control its processes, disks and links";
 
 /** As for a nodes file with etcd's default election timeout. */
 const failoverLimit = {
-  limitMs: 15_000,
+  limitMs: serviceLimitMsOf({ failoverMs: standardElectionTimeoutMs, answersAlone: true }),
   remedy: "if you expect such a gap, set failover-limit in a nodes file, and use --target nodes:FILE",
 };
 

@@ -115,6 +115,7 @@ const secret: Shape<string> = (value, place) =>
   typeof value === "string" ? undefined : { place, problem: "is not a string", remedy: "put it in quotes" };
 /** Longer than the 90 s for which systemd waits for a service. */
 const standardCommandSeconds = 120;
+export const standardElectionTimeoutMs = 1_000;
 const file = objectOf(
   { nodes: listOf(node) },
   {
@@ -207,7 +208,7 @@ export function readNodesFile(path: string): NodesFile {
     sshOptions: written["ssh-options"]?.map(String) ?? [],
     credentials: { caFile: beside(written.cacert), certFile: beside(written.cert), keyFile: beside(written.key), user },
     commandSeconds: written["command-timeout"] ?? standardCommandSeconds,
-    electionTimeoutMs: written["election-timeout"] ?? 1_000,
+    electionTimeoutMs: written["election-timeout"] ?? standardElectionTimeoutMs,
     allowed: (written.allow ?? []).flatMap((name) => kindsNamed(name, "allow")),
     // Each fault of a sole voter takes the quorum.
     keepsQuorum: written["keep-quorum"] ?? nodes.length > 1,

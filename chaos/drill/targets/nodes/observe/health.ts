@@ -26,7 +26,10 @@ const limits = {
 /** etcd 3.4 can lose a read index at a failover. All reads then wait for 5 s plus two election timeouts. */
 const lostReadIndexMs = 5_000;
 /** The longest time for which elections may keep a node with a majority from serving. */
-export const serviceLimitMsOf = ({ failoverMs, answersAlone }: Nodes["service"]): number =>
+export const serviceLimitMsOf = ({
+  failoverMs,
+  answersAlone,
+}: Pick<Nodes["service"], "failoverMs" | "answersAlone">): number =>
   Math.max(limits.service.msMin, limits.service.elections * failoverMs) + (answersAlone ? lostReadIndexMs : 0);
 
 export const failoverLimitOf = ({ failoverLimitMs, path }: NodesFile, service: Nodes["service"]): FailoverLimit =>
