@@ -7,6 +7,7 @@
 import { basename } from "node:path";
 import { verdictForCommand } from "../../scenarios/check/expected-violation.ts";
 import { isTimeUp } from "../../scenarios/drive/time-up.ts";
+import type { NamedScenarios } from "../../scenarios/findings/missed-faults.ts";
 import type { Untested } from "../../scenarios/findings/untested.ts";
 import { toolVersion } from "../../scenarios/version.ts";
 import { Progress } from "../cli/command.ts";
@@ -51,6 +52,8 @@ export interface CampaignOrder {
   readonly shard?:
     | (Shard & { readonly config: string; readonly blob: string; readonly dateMs?: number | undefined })
     | undefined;
+  /** As in `Work`. A shard has only some runs of each scenario, so it demands nothing of them. */
+  readonly namedScenarios?: NamedScenarios;
   /** Whether standard output gets a JSON object for each run. */
   readonly json: boolean;
   /** Whether the text has the full account. */
@@ -262,6 +265,7 @@ class Campaign {
       longerSearch: this.#longerSearch,
       neededRuns: this.#order.neededRuns,
       shardCount: this.#order.shard?.count,
+      namedScenarios: this.#order.shard === undefined ? this.#order.namedScenarios : undefined,
       wasInterrupted,
       untested: this.#cutOff,
       ...(coverage && { coverage: coverage() }),

@@ -131,6 +131,7 @@ const optionsShape = objectOf({ name }, {
   link: validatedInPlan,
   workload: withExample(aFunction, 'workload: workload({ clients: 3 }), and import workload from "faultline"'),
   faults: functionOr(withExample(listOf(functionOr(plannedFault)), 'faults: [at(2_000).kill("leader")]')),
+  killsSuffice: trueOrFalse,
   healAllAtOnce: functionOr(trueOrFalse),
   durationMs: either({ yes: objectOf({ sim: oneOrMore(timeMs), real: timeMs }), no: timeMs }, isRecord),
   shortRun: aFunction,

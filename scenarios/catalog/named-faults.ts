@@ -6,21 +6,8 @@ import type { Scenario } from "../plan/scenario.ts";
 import type { NamedFaults } from "../server/fit-plan.ts";
 import { scenarios } from "./index.ts";
 
-/** The seed decides which of their kills are power losses, and they test their subject with either. */
-export const scenariosOfKills: readonly string[] = [
-  "absent-while-replaced",
-  "grow-and-shrink",
-  "leader-killed",
-  "leader-removed",
-  "leader-transfer",
-  "learner-promoted",
-  "replace-member",
-  "slow-follower-snapshot",
-  "users-and-roles",
-];
-
 /** For the plans of this scenario, unless a user has written or extended it. */
 export function namedFaultsOf(scenario: Scenario): NamedFaults {
   if (!scenarios.includes(scenario) || scenario.name === "mixed-everything") return "none";
-  return scenariosOfKills.includes(scenario.name) ? "allButPowerLosses" : "all";
+  return scenario.killsSuffice ? "allButPowerLosses" : "all";
 }

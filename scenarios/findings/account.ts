@@ -192,7 +192,7 @@ function applies({ kind, name, doesNotApply, isLasting }: Untested, possible: re
 }
 
 /** Keeps a skipped fault only if no fault of its kind had an effect, and then only with its first reason. */
-function realGapsOf(untested: readonly Untested[], { skipped, faults, triggers, possible }: Tally): Untested[] {
+export function realGapsOf(untested: readonly Untested[], { skipped, faults, triggers, possible }: Tally): Untested[] {
   const hasOccurred = (name: string): boolean =>
     name === "interrupt"
       ? triggers > 0

@@ -146,12 +146,18 @@ function withRemedy(why: string, fault: Fault): string {
   return `${why}; ${remedy ?? "change its time, its target or the workload, or remove it"}`;
 }
 
+const withoutRole = /knows a leader|no follower|few followers/;
+const isDown = /(?:is|are) (?:already )?(?:down|stopped)/;
+
+/** Whether a fault was skipped with this reason because no running node had its role or its name at that moment. */
+export const lacksTarget = (reason: string): boolean => withoutRole.test(reason) || isDown.test(reason);
+
 const remedies: readonly (readonly [RegExp, string])[] = [
   [/waited in vain/, "plan it earlier, lower its count, or choose a moment that this scenario reaches"],
   [/repairs was skipped/, "correct that fault, or remove both"],
   [/in one group/, 'leave some nodes out of the group, as in partition(["leader", "follower"])'],
-  [/knows a leader|no follower|few followers/, 'plan it later, or name a node such as "n1"'],
-  [/(?:is|are) (?:already )?(?:down|stopped)/, "restart or resume the node first, or choose another one"],
+  [withoutRole, 'plan it later, or name a node such as "n1"'],
+  [isDown, "restart or resume the node first, or choose another one"],
   [/no copy/, "plan copyDisk with that label before it"],
   [/sole (?:member|voter)/, "raise cluster.voters"],
   [/^only .* (?:fault|sees|operations)|does not have the fault/, "faultline list faults shows where it works"],

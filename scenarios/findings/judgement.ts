@@ -17,8 +17,9 @@ import {
 import { type CheckResult, testedNamesOf, type VerdictWord, worstVerdict } from "../check/verdict.ts";
 import type { RunResult } from "../run.ts";
 import { type Account, accountOf, type Extent } from "./account.ts";
+import { missedFaultsOf, type NamedScenarios } from "./missed-faults.ts";
 import { operationKind, tallyOfRun } from "./run-tally.ts";
-import { sumCounts, type Tally } from "./tally.ts";
+import { sumCounts, sumTallies, type Tally } from "./tally.ts";
 import { doubtOf, doubtsIn, doubtText, isCutOff, sumUntested, type Untested } from "./untested.ts";
 
 export type JudgedRun = Pick<
@@ -68,6 +69,8 @@ export interface Work<Run extends JudgedRun = JudgedRun> extends Extent {
   readonly missedPoints?: readonly string[];
   /** The command was asked for a time, and not for certain seeds. */
   readonly isSearch?: boolean;
+  /** The built-in scenarios or the plan that the user has named. */
+  readonly namedScenarios?: NamedScenarios | undefined;
   /** For a program that was to run under faults: the faults that all its seeds made. */
   readonly faultsMade?: number;
   /** What its user can do if that number is 0. */
@@ -132,7 +135,7 @@ export function judge<Run extends JudgedRun>(given: Work<Run>): Judgement<Run> {
     undecided.push(...open.map((check) => undecidedProblemOf(run, check)));
   }
   const failed = others.filter((run) => !excuses.has(run));
-  const gaps = gapsOf(work, total);
+  const gaps = gapsOf({ ...work, untested: [...work.untested, ...lacksOfNamed(work, failed)] }, total);
   const problems = [...unseenOf(work), ...gaps.map(({ problem }) => problem), ...undecided, ...doubtProblemsOf(work)];
   const verdict = worstVerdict(["holds", ...failed.map(verdictForCommand), ...problems.map((it) => it.verdict)]);
   const searchedRuns = total - runs.filter(({ known }) => known !== undefined).length;
@@ -239,6 +242,18 @@ function doubtProblemsOf({ runs, unlisted = [], ...work }: Work): Problem[] {
   return sumUntested([work, ...runs.filter(passes), ...unlisted].flatMap(doubtsIn))
     .filter(({ name }) => !told.has(name))
     .map((doubt) => ({ name: "doubt", verdict: "unknown", text: doubtText(doubt) }));
+}
+
+/** A scenario with a failed run needs no further reason. */
+function lacksOfNamed({ runs, unlisted = [], namedScenarios: named }: Work, failed: readonly JudgedRun[]): Untested[] {
+  if (named === undefined) return [];
+  return [...new Set(named.names)].flatMap((name) => {
+    const isOwn = (it: { readonly scenario: string }): boolean => it.scenario === name;
+    if (failed.some(isOwn)) return [];
+    const [own, counted] = [runs.filter(isOwn), unlisted.filter(isOwn)];
+    const tally = sumTallies([...own.map(tallyOfRun), ...counted.map((it) => it.tally)].flatMap((it) => it ?? []));
+    return missedFaultsOf(name, { tally, untested: [...own, ...counted].flatMap((it) => it.untested ?? []) }, named);
+  });
 }
 
 /** What the command was asked to do and did not, as a problem and as an entry of the list. */

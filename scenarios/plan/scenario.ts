@@ -89,6 +89,8 @@ export interface Scenario {
   readonly workload: Workload;
   /** A fixed list, or a function that generates one. */
   readonly faults: readonly PlannedFault[] | ((context: GenerationContext) => readonly PlannedFault[]);
+  /** For a built-in scenario: it tests its subject also if kills replace its power losses. */
+  readonly killsSuffice?: boolean;
   /**
    * True: heal all members at once instead of a quorum first, because a broken minority could prevent progress. May
    * depend on the generated faults.

@@ -43,8 +43,8 @@ export function fitPlan(
   if (fitted === plan) return plan;
   // A lost fault can be the reason for the server's problem.
   const losses = lostFaults(plan, "problem" in fitted ? possible : fitted, server);
-  const refusals = losses.flatMap((loss) => (isRefused(loss, plan, named) ? refusalOf(plan, loss.entry) : []));
-  if (refusals.length > 0) return { problem: [...new Set(refusals)].join("\n") };
+  const refusal = refusalOf(plan, losses, named);
+  if (refusal !== undefined) return { problem: refusal };
   if ("problem" in fitted) return fitted;
   const told = losses.filter(({ changed }) => changed === undefined || !isGenerated(plan));
   const all = [...(plan.leftOut ?? []), ...told.map(({ entry }) => entry), ...lostParts(plan, fitted, server)];
@@ -56,11 +56,11 @@ export function fitPlan(
 /** For a world that takes a plan as it is, and skips the faults that it lacks. Undefined if the plan can run. */
 export function whyRefused(plan: Plan, whyNot: NonNullable<Fitting["whyNot"]>, named: NamedFaults): string | undefined {
   if (named === "none") return undefined;
-  const fitted = fitPlan({ ...plan, clients: [] }, { name: "the target", fit: (it) => it, whyNot }, named);
-  return "problem" in fitted ? fitted.problem : undefined;
+  const possible = withPossibleFaults(plan, { whyNot });
+  return refusalOf(plan, possible === plan ? [] : lostFaults(plan, possible, { name: "the target", whyNot }), named);
 }
 
-function withPossibleFaults(plan: Plan, { whyNot }: Fitting): Plan {
+function withPossibleFaults(plan: Plan, { whyNot }: Pick<Fitting, "whyNot">): Plan {
   const isPossible = (fault: Fault): boolean => whyNot?.(fault) === undefined;
   if (plan.faults.every(({ fault }) => isPossible(fault))) return plan;
   const faults = plan.faults.flatMap((planned) => {
@@ -79,20 +79,26 @@ interface Loss {
 }
 
 /** Other changes leave the fault as it is: they concern its time limit, or widen it to all files. */
-function isRefused({ planned, changed }: Loss, { isWritten }: Plan, named: NamedFaults): boolean {
+function isRefused({ planned, changed }: Loss, { isWritten, meets }: Plan, named: NamedFaults): boolean {
   if (named === "none" || changed === undefined) return named !== "none";
   const ofKind = named === "all" ? ["powerLoss", "by"] : [];
-  const ofNodes = isWritten && !planned.isRandom ? ["target", "from", "to", "groups"] : [];
+  // A scenario that is about a change of the leader must hit the leader.
+  const isAimed = (isWritten && !planned.isRandom) || meets?.includes("leaderChanged");
+  const ofNodes = isAimed ? ["target", "from", "to", "groups"] : [];
   return [...ofKind, ...ofNodes].some((field) => changed.includes(field));
 }
 
-const refusalOf = ({ scenario }: Plan, { name, reason }: LeftOut): string =>
-  `scenario ${scenario} cannot have its fault ${name}: ${reason}`;
+function refusalOf(plan: Plan, losses: readonly Loss[], named: NamedFaults): string | undefined {
+  const lines = losses
+    .filter((loss) => isRefused(loss, plan, named))
+    .map(({ entry: { name, reason } }) => `scenario ${plan.scenario} cannot have its fault ${name}: ${reason}`);
+  return lines.length === 0 ? undefined : [...new Set(lines)].join("\n");
+}
 
 /** A search has chosen its parts, so no user misses a detail. */
 const isGenerated = ({ features }: Plan): boolean => features !== undefined;
 
-function lostFaults(plan: Plan, fitted: Plan, server: Fitting): Loss[] {
+function lostFaults(plan: Plan, fitted: Plan, server: Omit<Fitting, "fit">): Loss[] {
   const left = [...fitted.faults];
   const take = ({ atMs }: PlannedFault, matches: (fault: Fault) => boolean): Fault | undefined => {
     const position = left.findIndex((it) => it.atMs === atMs && matches(it.fault));

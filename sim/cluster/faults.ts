@@ -74,8 +74,11 @@ export const unsimulatedFaults = {
 const isUnsimulated = (fault: Fault): fault is Extract<Fault, { fault: keyof typeof unsimulatedFaults }> =>
   Object.hasOwn(unsimulatedFaults, fault.fault);
 
-export const whyNotOnCore = (fault: Fault): string | undefined =>
-  isUnsimulated(fault) ? unsimulatedFaults[fault.fault] : undefined;
+export function whyNotOnCore(fault: Fault): string | undefined {
+  if (fault.fault === "shutDown")
+    return "the simulated core has no process whose orderly end could be checked; plan a kill, or use --target faultline-native";
+  return isUnsimulated(fault) ? unsimulatedFaults[fault.fault] : undefined;
+}
 
 /** Half of all kills happen within a step, after 0 to 5 of its outputs. */
 const outputsMax = 6;

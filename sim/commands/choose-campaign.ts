@@ -90,6 +90,8 @@ export interface CampaignFlags {
 export interface Campaign {
   readonly flags: CampaignFlags;
   readonly scenarios: readonly Scenario[];
+  /** The built-in scenarios whose faults the user has asked for by their names. */
+  readonly namedScenarios: readonly string[];
   /** The programs of the members. Undefined: Faultline's core. */
   readonly guest: GuestTarget | undefined;
   /** `count` runs of `scope`. The batches may also contain runs of the small scopes that accompany them. */
@@ -176,6 +178,7 @@ export async function chooseCampaign(names: readonly string[], flags: CampaignFl
   return {
     flags,
     scenarios,
+    namedScenarios: named.filter((it) => namedFaultsOf(it) !== "none").map(({ name }) => name),
     guest,
     seeds,
     firstSeed: "seed" in range ? range.seed : range.from,

@@ -127,6 +127,7 @@ class Simulation {
         ...{ stages, shrinking, out, json, causes, known: this.#known, text: "stderr", signal: this.#signal },
         verbose,
         coverage: () => ({ ...this.#counter.coverage, ...(this.#points && { tried: this.#points.tried }) }),
+        namedScenarios: { names: this.#campaign.namedScenarios },
         neededRuns: neededRunsOf(this.#campaign),
         longerSearch: () =>
           faultlineLine(

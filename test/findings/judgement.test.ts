@@ -45,6 +45,13 @@ const skippedTest = { kind: "test", name: "TestLock", reason: "its file needs cg
 const doubt = doubtOf("a read has failed", "no fault explains it; allow it");
 const doubted = { ...holds, ...verdictOfRun({ checks: holds.checks, history: [], untested: [doubt] }) };
 const knownAndDoubted = { ...known, ...verdictOfRun({ checks: known.checks, history: [], untested: [doubt] }) };
+function missing(count: number, reason: string, faults = {}): RunSummary {
+  const tally = { ...emptyTally, runs: 1, faults: { kill: 1, ...faults }, skipped: { [`isolate: ${reason}`]: count } };
+  return { ...holds, tally, untested: [{ kind: "fault", name: "isolate", reason, count }] };
+}
+const [idle, leaderless] = ["it stopped no data", "no member knows a leader now"];
+const named = { namedScenarios: { names: ["steady"] } };
+const shrunk = { namedScenarios: { names: ["steady"], needEachFault: true } };
 const search = { isSearch: true };
 const gap = { missingShards: { numbers: [2], count: 2 } };
 
@@ -53,6 +60,17 @@ const campaignOf = (runs: readonly RunSummary[], more: Omit<CampaignRuns, "runs"
 
 test.each<[string, RunSummary[], Omit<CampaignRuns, "runs">, VerdictWord, number]>([
   ["runs that hold", [holds, holds], {}, "holds", 0],
+  [
+    "a named scenario with a kind of fault that keeps missing",
+    [missing(2, idle), missing(1, idle)],
+    named,
+    "unknown",
+    1,
+  ],
+  ["the same runs without that name", [missing(2, idle), missing(1, idle)], {}, "holds", 0],
+  ["a named scenario in which it hits once", [missing(3, idle), missing(1, idle, { partition: 1 })], named, "holds", 0],
+  ["a named scenario in which it misses by chance", [missing(2, idle), missing(9, leaderless)], named, "holds", 0],
+  ["a shrunk plan without one of its faults", [missing(1, leaderless)], shrunk, "unknown", 1],
   ["no run", [], {}, "unknown", 1],
   ["an early end", [holds], { planned: 2 }, "unknown", 1],
   ["an undecided run", [holds, holds, undecided], {}, "unknown", 1],

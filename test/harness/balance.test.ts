@@ -7,6 +7,8 @@ import { generateDrill } from "../../chaos/drill/record/drill-plans.ts";
 import { seededRandom } from "../../chaos/member/random.ts";
 import { type ScenarioOptions, scenario } from "../../scenarios/authoring/define-scenario.ts";
 import { workload } from "../../scenarios/authoring/workload.ts";
+import leaderKilled from "../../scenarios/catalog/crash/leader-killed.ts";
+import { namedFaultsOf } from "../../scenarios/catalog/named-faults.ts";
 import { assertBalance } from "../../scenarios/drive/balance.ts";
 import { nodeChecks } from "../../scenarios/drive/checks/table.ts";
 import { atOnce } from "../../scenarios/drive/work.ts";
@@ -112,6 +114,15 @@ describe("a plan that is fitted to a store", () => {
     [[at(9).kill("n3")], {}, /target "n1" in place of "n3"/],
   ])("is refused if its user has written %j, which it would lose", (faults, store, reason) => {
     expect(() => fitted({ faults }, store, { isWritten: true })).toThrow(reason);
+  });
+
+  test("needs isLeader if its scenario is about a change of the leader", () => {
+    const plan = generateDrill({ ...leaderKilled, workload: plain }, 1);
+    const fittedTo = (store: Partial<StoreFacts>) =>
+      fitPlan(plan, storeFitting("kv.ts", { ...facts, ...store }, seededRandom), namedFaultsOf(leaderKilled));
+    expect(fittedTo({ nodes: 3 })).toEqual({ problem: expect.stringContaining("add isLeader") });
+    expect(fittedTo({ nodes: 3, has: [...facts.has, "isLeader"] })).toMatchObject({ faults: plan.faults });
+    expect(fittedTo({ nodes: 1 })).not.toHaveProperty("problem");
   });
 
   test("keeps a written fault whose nodes are random, or whose files are widened", () => {

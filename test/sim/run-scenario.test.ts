@@ -240,6 +240,7 @@ test("a run without one of its written faults, or without a named kind, is unkno
 
 test.each([
   ["cannot have its fault stall", at(100).stall("n1", { byMs: 4, restMs: 100 })],
+  ["cannot have its fault shutDown", at(100).shutDown("n1", { withinMs: 500 })],
   ["is not before the end of the fault phase", at(9_000).pause("n1")],
 ])("a scenario that %s is refused", (text, planned) => {
   expect(() => planWith(() => [at(3_000).kill("n1"), planned])).toThrow(text);

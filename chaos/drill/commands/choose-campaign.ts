@@ -26,6 +26,7 @@ import { verifiedPlanOfFile } from "../../../reports/files/scenario-file/load.ts
 import { scenarios } from "../../../scenarios/catalog/index.ts";
 import { namedFaultsOf } from "../../../scenarios/catalog/named-faults.ts";
 import { combined } from "../../../scenarios/catalog/search/combined.ts";
+import type { NamedScenarios } from "../../../scenarios/findings/missed-faults.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 import type { ClusterState } from "../../../scenarios/run.ts";
 import type { NamedFaults } from "../../../scenarios/server/fit-plan.ts";
@@ -80,7 +81,14 @@ interface Request {
 type Choice = Request & ChosenScenarios & { readonly shard: Shard | undefined; readonly runsAll: boolean };
 
 /** The plans of a campaign depend on what the probe of the machine has found. */
-export type DrillCampaign = (options: DrillOptions) => Promise<CampaignOrder & WithPlans>;
+export interface DrillCampaign {
+  /** Runs nothing. Absent: the user has named no fault. @throws UsageError if the target lacks such a fault */
+  readonly requireFaults: ((options: DrillOptions) => void) | undefined;
+  /** All that does not depend on its plans. */
+  orderOf(options: DrillOptions): Promise<Omit<CampaignOrder, "stages">>;
+  /** @throws UsageError */
+  stagesOf(options: DrillOptions): Promise<ReturnType<StagesOf>>;
+}
 
 interface WithPlans {
   /** Absent in a search, which generates its plans as it goes. */
@@ -114,17 +122,27 @@ export async function chooseCampaign(request: Request): Promise<DrillCampaign> {
   const choice = { ...request, ...chosen, shard, runsAll };
   const causes = openKnownFailures(flags);
   const stagesOf = searchS === undefined ? choosePlans(choice) : chooseSearch(choice, searchS * 1_000);
-  const surveyed = async (options: DrillOptions): Promise<ReturnType<StagesOf>> => {
-    const found = plan === undefined ? await unlessCutOff(options.signal, () => surveyTarget(options)) : undefined;
-    return found !== undefined && "stage" in found ? { stages: [found.stage] } : stagesOf(options, found?.planner);
+  const named = isUnnamed ? [] : chosen.scenarios.filter((it) => namedFaultsOf(it) !== "none").map(({ name }) => name);
+  return {
+    requireFaults: isUnnamed ? undefined : (options) => void stagesOf(options),
+    orderOf: async ({ signal }) => ({
+      ...{ out, causes, json, verbose: flags.verbose, text: json ? "stderr" : "stdout", signal },
+      namedScenarios: plan === undefined ? { names: named } : namedByPlan(plan, flags.plan),
+      lendsTerminal: target.procedure !== undefined,
+      shrinking: { cause: { ms: Infinity, runs: Infinity }, totalMs: shrinkS * 1_000 },
+      shard: shard && { ...shard, config: await configOf(choice), blob: join(out, shardFileOf(shard)) },
+    }),
+    async stagesOf(options) {
+      const found = plan === undefined ? await unlessCutOff(options.signal, () => surveyTarget(options)) : undefined;
+      return found !== undefined && "stage" in found ? { stages: [found.stage] } : stagesOf(options, found?.planner);
+    },
   };
-  return async (options) => ({
-    ...{ out, causes, json, verbose: flags.verbose, text: json ? "stderr" : "stdout", signal: options.signal },
-    lendsTerminal: target.procedure !== undefined,
-    shrinking: { cause: { ms: Infinity, runs: Infinity }, totalMs: shrinkS * 1_000 },
-    shard: shard && { ...shard, config: await configOf(choice), blob: join(out, shardFileOf(shard)) },
-    ...(await surveyed(options)),
-  });
+}
+
+/** The whole plan of a search has more faults than can take effect. */
+function namedByPlan({ scenario, features }: Plan, path = ""): NamedScenarios {
+  const needEachFault = basename(path) === "shrunk.json";
+  return { names: needEachFault || features === undefined ? [scenario] : [], needEachFault };
 }
 
 type StagesOf = (

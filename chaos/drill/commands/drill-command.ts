@@ -44,7 +44,7 @@ import {
 } from "../machine/abilities.ts";
 import { findNamespaceEntry, isInside, runInside, whenOuterEnds } from "../machine/enter-namespaces.ts";
 import { runTool } from "../machine/tools.ts";
-import { exitCodeOfDrillError, unlessCutOff } from "../record/drill-plans.ts";
+import { type DrillOptions, exitCodeOfDrillError, unlessCutOff } from "../record/drill-plans.ts";
 import { drilledWorld } from "../search/reduce.ts";
 import { loadTarget, type TargetOptions } from "../targets/parse-target.ts";
 import { probeMachine, type Target } from "../targets/target.ts";
@@ -293,7 +293,7 @@ async function runDrills(
   try {
     const signal = signalOf(flags, interruption.signal);
     if (flags.dryRun === true) {
-      const { plans = [] } = await campaign({
+      const { plans = [] } = await campaign.stagesOf({
         target: given,
         machine: await probeMachine(given, network),
         out: flags.out,
@@ -319,6 +319,9 @@ async function runDrills(
     // A probe leaves running members alone.
     const trial = flags.probe === true && !target.startsMembers ? undefined : target.trial;
     const trying = { target, network, out: flags.out, signal };
+    // The baseline run can only take abilities away, so most refusals need not wait for it.
+    if (trial !== undefined && flags.probe !== true && campaign.requireFaults !== undefined)
+      campaign.requireFaults({ ...trying, machine: await probeMachine(target, network) });
     let warned = trial && (await unlessCutOff(signal, () => drillTrial(trial, trying)));
     const machine = isTimeUp(signal)
       ? { network, capabilities: capabilitiesFrom(() => ({ whyNot: "the time is up" })) }
@@ -346,13 +349,25 @@ async function runDrills(
     const told = flags.searchS !== undefined || flags.verbose ? [summary, ...lines] : lines;
     if (!isTimeUp(signal)) for (const line of told) process.stderr.write(`${line}\n`);
     const options = { target, machine, out: flags.out, signal };
-    const order = await campaign(options);
-    await target.preflight?.(order.plans ?? [], signal);
-    await target.tryRepairs?.(order.plans ?? []);
-    return await runCampaign({ ...order, stages: [...trialStages(warned, drilledWorld(options)), ...order.stages] });
+    const world = drilledWorld(options);
+    const prepared = await prepare(campaign, options).catch((error: unknown) => {
+      if (warned === undefined || warned.run.verdict === "holds") throw error;
+      // The campaign reports the baseline run before this error, and a violation then decides the exit code.
+      return { stages: [{ world, extent: 0, run: () => Promise.reject(error) }] };
+    });
+    const stages = [...trialStages(warned, world), ...prepared.stages];
+    return await runCampaign({ ...(await campaign.orderOf(options)), ...prepared, stages });
   } catch (error) {
     return exitCodeOfDrillError(error, interruption.signal);
   } finally {
     interruption.close();
   }
+}
+
+/** Makes the plans, and tests the nodes for them. */
+async function prepare(campaign: DrillCampaign, options: DrillOptions): ReturnType<DrillCampaign["stagesOf"]> {
+  const prepared = await campaign.stagesOf(options);
+  await options.target.preflight?.(prepared.plans ?? [], options.signal);
+  await options.target.tryRepairs?.(prepared.plans ?? []);
+  return prepared;
 }

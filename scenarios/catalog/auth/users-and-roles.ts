@@ -21,6 +21,7 @@ export default scenario({
     config: (random) => ({ snapshotEntries: oneOf(random, [20, 60]), snapshotCatchUpEntries: oneOf(random, [0, 5]) }),
   },
   workload: usersAndRights(),
+  killsSuffice: true,
   faults: (context) => swarmOf([isolation, partitions, kills, powerLosses, pauses], context),
   durationMs: { sim: [12_000, 20_000, 30_000], real: 25_000 },
   shortRun: inMostSeeds(8_000),

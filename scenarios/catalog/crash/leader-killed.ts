@@ -13,6 +13,7 @@ export default scenario({
   why: "A write that was acknowledged survives a crash of the leader that acknowledged it.",
   reaches: ["raft/leader-inherited-uncommitted-entries"],
   meets: ["leaderChanged", "memberRestarted"],
+  killsSuffice: true,
   faults: (context) =>
     episodes(context.random.fork("kills"), context, { quietMs: 5_000, lengthMs: 2_500 }).flatMap(
       ({ fromMs, untilMs }, number) => {

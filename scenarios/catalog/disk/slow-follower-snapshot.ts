@@ -18,6 +18,7 @@ export default scenario({
     voters: 3,
     config: { snapshotEntries: 50, snapshotCatchUpEntries: 10, snapshotChunkBytes: 16_384 },
   },
+  killsSuffice: true,
   faults: (context) =>
     episodes(context.random.fork("absences"), context, { quietMs: 4_000, lengthMs: 6_000 }).flatMap(
       ({ fromMs, untilMs }, number) => {

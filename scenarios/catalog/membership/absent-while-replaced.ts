@@ -16,6 +16,7 @@ export default scenario({
   reaches: ["membership/member-added", "membership/member-removed", "membership/leader-removed"],
   // With strict reconfiguration checks, a cluster refuses to add a member while one is down.
   cluster: { voters: 3, spares: 2, config: { ...catchingUp, strictReconfig: false } },
+  killsSuffice: true,
   faults: ({ random, members, spares, safetyMs, pace }) => {
     const [absent = "n1", ...others] = members;
     const stepMs = Math.floor(safetyMs / 8);

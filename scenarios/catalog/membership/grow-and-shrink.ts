@@ -13,6 +13,7 @@ export default scenario({
   why: "While members are added and removed, two majorities never decide differently.",
   reaches: ["membership/member-added", "membership/member-removed", "membership/change-waited"],
   cluster: { voters: 3, spares: 2, config: catchingUp },
+  killsSuffice: true,
   faults: ({ random, members, spares, safetyMs }) => {
     const slotMs = Math.floor(safetyMs / 6);
     const when = (slot: number): number =>

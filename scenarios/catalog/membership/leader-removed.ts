@@ -13,6 +13,7 @@ export default scenario({
   why: "A removed leader steps down for good; the writes it acknowledged remain, and the other members continue.",
   reaches: ["membership/leader-removed"],
   cluster: { voters: 5, spares: 1, config: catchingUp },
+  killsSuffice: true,
   faults: ({ random, spares, safetyMs }) => {
     const everyMs = Math.floor(safetyMs / 4);
     const removals = [1, 2].flatMap((number) => {

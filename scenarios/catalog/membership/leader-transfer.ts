@@ -13,6 +13,7 @@ export default scenario({
   why: "A leadership transfer loses no write and never creates two leaders in one term.",
   reaches: ["raft/transfer-to-lagging-member", "raft/transfer-given-up", "proposal/forwarded-while-held"],
   cluster: { voters: [3, 5] },
+  killsSuffice: true,
   faults: (context) =>
     episodes(context.random.fork("transfers"), context, { quietMs: 2_500, lengthMs: 1_500 }).flatMap(
       ({ fromMs, untilMs }, number) => {

@@ -13,6 +13,7 @@ export default scenario({
   why: "A learner counts in no majority before its promotion, and in every majority after it.",
   reaches: ["membership/learner-promoted"],
   cluster: { voters: [3, 2, 1], spares: 1, config: catchingUp },
+  killsSuffice: true,
   faults: ({ random, spares, safetyMs }) => {
     // The cluster refuses an addition until its members have been connected for 5 s.
     const addedMs = Math.max(5_000, Math.floor(safetyMs / 8)) + between(random.fork("added"), { min: 0, max: 3_000 });

@@ -13,6 +13,7 @@ export default scenario({
   why: "A failed member is replaced by a new one that ends with the data of the others.",
   reaches: ["membership/member-removed", "membership/member-added"],
   cluster: { voters: 3, spares: 1, config: catchingUp },
+  killsSuffice: true,
   faults: ({ random, members, spares, safetyMs }) => {
     const [dead = "follower"] = someOf(random.fork("who"), members, 1);
     const diesMs = Math.floor(safetyMs / 6) + between(random.fork("when"), { min: 0, max: 3_000 });

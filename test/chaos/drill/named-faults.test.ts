@@ -12,7 +12,8 @@ import type { Target } from "../../../chaos/drill/targets/target.ts";
 import { builtInScenario } from "../../../reports/files/scenario-file/built-in.ts";
 import { at, faults, type ScenarioOptions, scenario, workload } from "../../../scenarios/authoring/index.ts";
 import { writtenPlanOf } from "../../../scenarios/authoring/written-plan.ts";
-import { namedFaultsOf, scenariosOfKills } from "../../../scenarios/catalog/named-faults.ts";
+import { scenarios as catalog } from "../../../scenarios/catalog/index.ts";
+import { namedFaultsOf } from "../../../scenarios/catalog/named-faults.ts";
 import { combined } from "../../../scenarios/catalog/search/combined.ts";
 import { tourScenarios } from "../../../scenarios/catalog/search/tour.ts";
 import { losesPower } from "../../../scenarios/drive/observed-effect.ts";
@@ -74,6 +75,8 @@ test.each<[string, Ability]>([
 ])("the scenario %s is refused without %s", (name, ability) => {
   expect(fitNamed(name, [ability]).fitted).toEqual({ problem: expect.stringContaining(`: no ${ability}`) });
 });
+
+const scenariosOfKills = catalog.filter(({ killsSuffice }) => killsSuffice).map(({ name }) => name);
 
 test.each(scenariosOfKills)("%s plans only kills where the power cannot fail, and says so", (name) => {
   const all = [1, 2, 3, 4, 5, 6, 7, 8].map((seed) => fitNamed(name, ["powerLoss"], seed));

@@ -14,7 +14,7 @@ import { temporaryFolder } from "../../kit/temporary-folder.ts";
 import { waitMsMax } from "../../kit/wait-until.ts";
 import { root } from "../../tidy/sources.ts";
 import { drillPlanOf } from "./drill-plan.ts";
-import { drill, storeFile } from "./store-files.ts";
+import { drill, scenarioWith, storeFile } from "./store-files.ts";
 
 /** Runs the first of the files. */
 async function hostOf(files: { readonly [name: string]: string }) {
@@ -118,4 +118,26 @@ test.skipIf(whyNoRedis() !== undefined)(`one Redis keeps each write across a cra
       ["linearizable", "durable", "progress"].map((name) => expect.objectContaining({ name, verdict: "holds" })),
     ),
   );
+});
+
+describe("a fault that a store cannot have", () => {
+  test("is refused before the baseline run", async () => {
+    const files = { "s.ts": storeFile(""), ...scenarioWith('at(1).copyDisk("n1", "a"), at(9).restoreDisk("a")') };
+    const { code, stderr } = await drill("--from faults.ts --target s.ts", files);
+    expect(stderr).toContain("cannot have its fault copyDisk");
+    expect(stderr).not.toContain("trying");
+    expect(code).toBe(2);
+  });
+
+  test("hides no violation of the baseline run, if only that run shows the lack", async ({ skip }) => {
+    // The test of the clock runs `version`, which fails once a node has started.
+    const more = `write: ((count) => (map, key, value) => (++count > 20 && count % 2 === 0) || map.set(key, value))(0),
+      start: () => ["sh", "-c", \`touch \${__dirname}/ran; exec sleep 999\`],
+      version: ["sh", "-c", \`test ! -e \${__dirname}/ran\`],`;
+    const files = { "s.ts": storeFile(more), ...scenarioWith('at(1).clockJump("n1", 5000)') };
+    const { code, stderr } = await drill("--from faults.ts --target s.ts", files);
+    skip(stderr.includes("libfaketime is not installed"), "libfaketime is not installed");
+    expect(stderr).toMatch(/^violated.*cannot have its fault clockJump/ms);
+    expect(code).toBe(1);
+  });
 });

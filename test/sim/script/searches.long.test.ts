@@ -98,7 +98,7 @@ test("the example of init fails in vitest, and holds in both worlds after its re
   edit("server.ts", ".catch(() => load(key).value)", "");
   expectExit(cwd, vitest, 0, /1 passed/);
   expectExit(cwd, search, 0, /^holds/m);
-  expectExit(cwd, [commandFile, "drill", "leader-killed", "--target", "./register/kv.ts"], 0, /^holds/m);
+  expectExit(cwd, [commandFile, "drill", "rolling-restart", "--target", "./register/kv.ts"], 0, /^holds/m);
   edit("server.ts", "    fs.fsyncSync(folder);", "");
   expectExit(cwd, search, 1, /an acknowledged write was lost/);
 });
