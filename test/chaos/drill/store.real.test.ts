@@ -135,9 +135,10 @@ describe("a fault that a store cannot have", () => {
       start: () => ["sh", "-c", \`touch \${__dirname}/ran; exec sleep 999\`],
       version: ["sh", "-c", \`test ! -e \${__dirname}/ran\`],`;
     const files = { "s.ts": storeFile(more), ...scenarioWith('at(1).clockJump("n1", 5000)') };
-    const { code, stderr } = await drill("--from faults.ts --target s.ts", files);
+    const { code, stdout, stderr } = await drill("--from faults.ts --target s.ts", files);
     skip(stderr.includes("libfaketime is not installed"), "libfaketime is not installed");
-    expect(stderr).toMatch(/^violated.*cannot have its fault clockJump/ms);
+    expect(stdout).toMatch(/^violated 1 run/m);
+    expect(stderr).toContain("cannot have its fault clockJump");
     expect(code).toBe(1);
   });
 });
