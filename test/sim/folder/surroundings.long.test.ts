@@ -32,7 +32,7 @@ describe.skipIf(lack)(`the user's surroundings${lack ? ` (${lack})` : ""}`, () =
       [],
       `${put} || { put status failed; exit 1; }`,
       1,
-      /^ +unknown .*status.*--ignore/ms,
+      /^doubt +status may be wrong.*--ignore\s+status/ms,
     ],
     ["a write in place there is damage", [], `${put} || { echo failed >status; exit 1; }`, 1, /error: status$/m],
     [
