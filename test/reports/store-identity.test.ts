@@ -32,7 +32,7 @@ async function configOf(changed: Partial<typeof files>): Promise<string | undefi
     storeFiles,
   });
   const machine = { network: "proxy", capabilities: capabilitiesFrom(() => ({ how: "a test" })) } as const;
-  return (await campaign({ target, machine, out: folder, signal: new AbortController().signal })).shard?.config;
+  return (await campaign.orderOf({ target, machine, out: folder, signal: new AbortController().signal })).shard?.config;
 }
 
 test("the shards of a drill differ after an edit of the store file, its imports or its server, but not by their folder", async () => {
