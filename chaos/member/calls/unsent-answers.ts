@@ -4,8 +4,11 @@
  * has stopped reading is dropped when another one needs the memory.
  */
 
-/** An answer is stalled if nothing of it could be sent for this long. */
-export const stalledMs = 5_000;
+/**
+ * An answer is stalled if nothing of it could be sent for this long. Linux takes more only after the client has read
+ * about a third of the send buffer, which has up to 4 MB.
+ */
+export const stalledMs = 30_000;
 
 export interface HeldAnswer {
   /** Call it when the sending begins, and after each part. An answer cannot stall before the first call. */

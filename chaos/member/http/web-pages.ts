@@ -32,15 +32,13 @@ export function guardedFromPages(policy: WebPolicy, serve: RequestListener): Req
 }
 
 /** Returns why the request is refused; undefined if it does not come from a foreign page. */
-export function refusalOfPage(
-  { corsOrigins, ownHosts }: WebPolicy,
-  { headers, socket }: Pick<IncomingMessage, "headers" | "socket">,
-): string | undefined {
+export function refusalOfPage({ corsOrigins, ownHosts }: WebPolicy, request: IncomingMessage): string | undefined {
+  const { headers, socket } = request;
   const { origin, host = "" } = headers;
   if (corsOrigins.includes("*") || (origin !== undefined && corsOrigins.includes(origin))) return undefined;
   if (origin === undefined ? isEmbedded(headers) : !origin.endsWith(`://${host}`))
     return `A page of ${origin ?? "another site"} may not use this member. Name its origin in --cors.`;
-  if (!isFromBrowser(headers) || socket instanceof TLSSocket || corsOrigins.includes(`http://${host}`))
+  if (!isFromBrowser(request) || socket instanceof TLSSocket || corsOrigins.includes(`http://${host}`))
     return undefined;
   const name = hostNameOf(host).toLowerCase();
   if (isIP(name) !== 0 || /(^|\.)localhost$/.test(name) || ownHosts.some((own) => own.toLowerCase() === name))
@@ -57,10 +55,13 @@ const isEmbedded = (headers: IncomingHttpHeaders): boolean =>
 
 /**
  * A browser sends `Origin` with each request except GET and HEAD, so with each call of API v3. Libraries for WebSockets
- * send one too, but a page cannot change the `User-Agent` of a handshake. Some browsers let a page change that of a GET,
- * which then looks like Node's `fetch`. Only --host-whitelist refuses it.
+ * send one too, but a page cannot change the `User-Agent` of a handshake. Firefox lets a page change that of a GET, but
+ * the page cannot remove `Accept-Language`. Node's `fetch` sends that header too, and differs by writing `host` in lower case.
  */
-const isFromBrowser = (headers: IncomingHttpHeaders): boolean =>
+const isFromBrowser = ({ method, headers, rawHeaders }: IncomingMessage): boolean =>
+  ((method === "GET" || method === "HEAD") &&
+    headers["accept-language"] !== undefined &&
+    rawHeaders.includes("Host")) ||
   (headers.origin !== undefined && headers["sec-websocket-key"] === undefined) ||
   /^Mozilla\/.*(Gecko|WebKit)/.test(headers["user-agent"] ?? "");
 

@@ -71,6 +71,11 @@ describe("a web page", () => {
       expect(answer).toMatchObject({ status: 403, text: expect.stringContaining("--cors"), allowedOrigin: undefined });
   });
 
+  test("that changes its User-Agent is refused under a rebound name", async () => {
+    const headers = { Host: host, "User-Agent": "node", "Accept-Language": "" };
+    expect(await send("GET /debug/vars", { headers })).toMatchObject({ status: 403 });
+  });
+
   test.each<[string, Headers]>([
     ["curl", { host, "user-agent": "curl/8.14.1" }],
     ["Python", { host, "user-agent": "python-requests/2.32", ...encodings }],
