@@ -69,6 +69,8 @@ export interface Node {
   isUp: boolean;
   /** What the next start knows of the disk. */
   evidence?: DiskEvidence;
+  /** Its messages arrive without a lineage, as those of release 0.6.0. */
+  isOld?: boolean;
   incarnation: number;
   /** Read contexts served: context → read index. */
   readonly served: Map<number, LogIndex>;
@@ -148,7 +150,11 @@ export class Cluster {
     const node = this.node(message.to);
     if (message.type === "snapshotChunk") this.receiveSnapshot(node, message);
     else if (message.type === "snapshotChunkReply") this.act(node, (raft) => void raft.acceptSnapshotMessage(message));
-    else this.act(node, (raft) => raft.step(message));
+    else {
+      const isOld = this.nodes.some((sender) => sender.id === message.from && sender.isOld === true);
+      const lacking = isOld ? { lineage: undefined, log: undefined } : {};
+      this.act(node, (raft) => raft.step({ ...message, ...lacking }));
+    }
   }
 
   /** Finishes the oldest write of that member. Returns false if there is none. */

@@ -19,6 +19,7 @@
  *   keep old [1] [type=]   sets messages in flight aside;  send old: delivers copies of them
  *   forge TYPE from=9 to=1 term=5 [last=3/7] [index=7] [prev=1/1] [entries=(1/2)] [incarnation=1] [transfer]
  *                          puts a message in flight that no member sent
+ *   old 1                  its messages have no lineage from now on
  *   persist 1 [times=1]    finishes writes of a slow disk
  *   crash 1 / restart 1 [incarnation=2] [disk=copied|unchanged]
  *   compact 1 index=4      snapshot 1 to=3      fail 1 to=3 (a transfer)
@@ -176,6 +177,9 @@ export class InteractionRunner {
         return this.send(command.words[0] as string);
       case "persist":
         for (let time = 0; time < numberOf(command, "times", 1); time++) cluster.persist(this.node(command));
+        return [];
+      case "old":
+        this.node(command).isOld = true;
         return [];
       case "crash":
         cluster.crash(this.node(command));

@@ -158,7 +158,8 @@ export async function openDataDirectory(
     const disk = await reserve.withSpace(() => evidenceOf(signs, flags, log));
     const { backend } = openBackend(backendDirectory);
     // A copy that begins a cluster of its own must not write into the witness of its original.
-    const directoryId = flags.forceNewCluster && disk === "copied" ? randomUUID() : known.directoryId;
+    const mayBeCopy = disk === "copied" || flags.trustsDataDirectory;
+    const directoryId = flags.forceNewCluster && mayBeCopy ? randomUUID() : known.directoryId;
     const identity = { ...found, directoryId, incarnation: beginIncarnation(found.incarnation) };
     await reserve.withSpace(() => writeIdentity(memberDirectory, identity));
     return { identity, disk, backend, segments, walDirectory, lock, reserve, points, witness };

@@ -131,12 +131,13 @@ export class Recovery implements RecoveryState {
     if (state.leaderId === undefined && (this.holders !== undefined || this.rivals !== undefined)) this.askVoters();
   }
 
-  /** The procedure asks the voters that have not answered. Afterwards, any voter may still start with a longer log. */
+  /** The procedure asks the voters that have not answered. Afterwards, any voter may still start with a longer log, or join a rival. */
   private askVoters(): void {
-    const { state, procedure, holders } = this;
+    const { state, procedure, holders, rivals } = this;
     const { id: from, term, incarnation } = state;
     for (const to of state.cluster.voterIds) {
-      const isDue = procedure === undefined || (holders?.isAheadOf(to, state.log) === true && !procedure.asked.has(to));
+      const mayChange = rivals !== undefined || holders?.isAheadOf(to, state.log) === true;
+      const isDue = procedure === undefined || (mayChange && !procedure.asked.has(to));
       if (to !== from && isDue) state.sendOnTerm({ type: "hello", from, to, term, incarnation });
     }
   }
