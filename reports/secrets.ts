@@ -83,6 +83,16 @@ export const presentMask = (): Mask => presentMasks().whole;
 export const masked = <Value>(value: Value, names: readonly string[] = []): Value =>
   withMask(value, presentMask(), names);
 
+/** Removes the secrets from an error that the library throws, and from its causes. A test runner prints them all. */
+export function maskError<Thrown>(error: Thrown): Thrown {
+  const seen = new Set<Error>();
+  for (let each: unknown = error; each instanceof Error && !seen.has(each); each = each.cause) {
+    seen.add(each);
+    for (const field of ["message", "stack"]) Reflect.set(each, field, masked(Reflect.get(each, field)));
+  }
+  return error;
+}
+
 /** Prints a line on standard error. The library needs it, because it must not replace the streams of its user. */
 export const printMasked = (line: string): void => void process.stderr.write(`${masked(line)}\n`);
 

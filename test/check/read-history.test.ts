@@ -134,3 +134,18 @@ test("the verdict and the page of a history have no secret, not even the beginni
     expect(shown).not.toContain("Zq81");
   }
 });
+
+test("the errors of readHistory and checkHistory have no secret", async () => {
+  const secret = "madeUp-Zq81Token";
+  beginSecrets({ hidden: [["API_TOKEN", secret]], variables: {} });
+  onTestFinished(() => void beginSecrets());
+  const folder = temporaryFolder({
+    "history.txt": `0 :invoke :write 1\n0 :ok :write 1\n1, :invoke :write "${secret}"\n`,
+  });
+  await expect(readHistory(folder)).rejects.toThrow(':write "***"');
+  const step = (): never => {
+    throw new Error(`bad ${secret}`);
+  };
+  const call = { client: 0, name: "push", input: 1, call: 0, ret: 1, status: "ok" } as const;
+  expect(() => checkWithPage([call], { model: { initial: 0, calls: { push: { step } } } })).toThrow("bad ***");
+});

@@ -3,7 +3,7 @@
  */
 
 import { name, requireShape } from "../../../scenarios/shape.ts";
-import { masked } from "../../secrets.ts";
+import { maskError, masked } from "../../secrets.ts";
 import { replaceTextFile, requireOutputFile } from "../output.ts";
 import * as checking from "./check-history.ts";
 import { pageOfHistory } from "./history-page.ts";
@@ -25,13 +25,21 @@ export function checkHistory<State>(
   input: checking.HistoryInput,
   options: CheckOptions<State> = {},
 ): checking.HistoryVerdict {
+  try {
+    return masked(checkAndWrite(input, options));
+  } catch (error) {
+    throw maskError(error);
+  }
+}
+
+function checkAndWrite<State>(input: checking.HistoryInput, options: CheckOptions<State>): checking.HistoryVerdict {
   const { report } = options;
-  if (report === undefined) return masked(checking.checkHistory(input, options));
+  if (report === undefined) return checking.checkHistory(input, options);
   requireShape(name, report, "report");
   const history = checking.historyOfInput(input);
   requireOutputFile("report", report, [history.name]);
   const verdict = checking.checkHistory(history, options);
   const argv = [history === input ? history.name : "HISTORY", ...(options.model ? ["--model", "MODEL"] : [])];
   replaceTextFile(report, pageOfHistory(history, verdict, argv));
-  return masked(verdict);
+  return verdict;
 }

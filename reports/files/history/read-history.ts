@@ -19,6 +19,7 @@ import { FormatError, TextFeed, UnreadableHistory } from "../../../scenarios/his
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 import { parsePlan } from "../../../scenarios/plan/plan-format.ts";
 import { UsageError } from "../../exit-code.ts";
+import { masked } from "../../secrets.ts";
 import { readTextFile } from "../text-file.ts";
 import { compressedEndings, historyBytesMax, pieceBytes, plainBytesOf, tooLarge } from "./byte-stream.ts";
 import { requireHeap } from "./heap.ts";
@@ -179,12 +180,13 @@ function parsing<Result>(
   try {
     return parse();
   } catch (error) {
-    if (error instanceof UnreadableHistory) throw new UsageError(`${name} ${error.message}`);
+    if (error instanceof UnreadableHistory) throw new UsageError(masked(`${name} ${error.message}`));
     if (!(error instanceof FormatError)) throw error;
     const kind = known.format === undefined ? "history" : `${known.format} history`;
-    if (!error.isTruncated) throw new UsageError(`${name} is not a valid ${kind}: ${error.message}`);
+    const message = masked(error.message);
+    if (!error.isTruncated) throw new UsageError(`${name} is not a valid ${kind}: ${message}`);
     const remedy = "copy the whole file again, or remove the incomplete record to check those before it";
-    throw new UsageError(`${name} is truncated: ${error.message}; ${remedy}`);
+    throw new UsageError(`${name} is truncated: ${message}; ${remedy}`);
   }
 }
 
