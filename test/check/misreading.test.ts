@@ -205,7 +205,7 @@ describe("a damaged line of a log", () => {
   const checkLines = (...lines: string[]) => check(`${[...start, ...lines].join("\n")}\n`);
 
   test.each([
-    ...["1 ok :read 2", "1 :okay :read 2", "1:ok :read 2", "1 :ok", "INFO jepsen.util - 1 ok read 2"],
+    ...["1 ok :read 2", "1 :okay :read 2", "1:ok :read 2", "1 OK read 2", "1 :ok", "INFO jepsen.util - 1 ok read 2"],
     ...["1, :ok, :read, 2", "[1 :ok :read 2]", ":ok :read 2"],
   ])("%j may be the answer of an open call, so the history is unknown", (line) =>
     expect(checkLines(line)).toMatchObject({
