@@ -1,10 +1,11 @@
 /*
- * The calls of a store that fail in a run without faults. Correct servers refuse calls too, so an error is a doubt only if
- * none of these explains it:
+ * The calls of a store that fail in a run without faults, or after all faults have ended. Correct servers refuse calls
+ * too, so an error is a doubt only if none of these explains it:
  * - The file knows it as a refusal (`isNotDone`), or it is a timeout, which the limits judge.
  * - The node starts or does not lead: such a call has not succeeded there both before and after it.
  * - A conflict: another call for its key was in progress.
  * - An election: the cluster has several nodes, and that node has recovered from errors only once or twice.
+ * - The end of a fault: each connection in a client's pool can fail once, so up to ten recoveries are explained then.
  */
 
 import { doubtOfError } from "../drive/excuses/allowed-errors.ts";
@@ -25,6 +26,7 @@ interface FailedCall extends Call {
 }
 
 const electionsMax = 2;
+const aftermathMax = 10;
 const doubtsMax = 3;
 const timeout = /time(?:d? ?|-)out|deadline/i;
 
@@ -34,25 +36,37 @@ export function unprovokedErrors(
   nodes: number,
   isTold: (message: string) => boolean,
 ): Untested[] {
-  if (history.some(disturbs)) return [];
-  const calls = callsOfLoad(history);
+  const hasFaults = history.some(disturbs);
+  const calls = callsIn(hasFaults ? afterHealing(history) : loadOf(history));
+  const explainedMax = hasFaults ? aftermathMax : nodes > 1 ? electionsMax : 0;
+  const when = hasFaults ? "after all faults have ended" : "in a run without faults";
   const byKind = groupMap(calls, ({ event }) => `${event.member} ${event.operation.op}`);
   const failed = [...byKind.values()].flatMap((own) => {
     const outages = outagesIn(own)
       .map((outage) => outage.flatMap(asFailed).filter((it) => !isTold(it.message) && !mayConflict(it, calls)))
       .filter(({ length }) => length > 0);
-    return nodes > 1 && outages.length <= electionsMax ? [] : outages.flat();
+    return outages.length <= explainedMax ? [] : outages.flat();
   });
   const doubts = failed.map(({ event: { id, member, atMs }, method, message }) =>
-    doubtOfError(method, message, `call ${id} at ${member} fails at ${Math.round(atMs)} ms, in a run without faults`),
+    doubtOfError(method, message, `call ${id} at ${member} fails at ${Math.round(atMs)} ms, ${when}`),
   );
   return [...groupMap(doubts, ({ name }) => name).values()].slice(0, doubtsMax).flatMap((same) => same.slice(0, 1));
 }
 
 /** The checks that follow the load make faults that no history has. */
-function callsOfLoad(history: readonly HistoryEvent[]): Call[] {
+function loadOf(history: readonly HistoryEvent[]): readonly HistoryEvent[] {
   const endAt = history.findIndex((it) => it.type === "phase" && it.phase !== "safety");
-  const load = endAt < 0 ? history : history.slice(0, endAt);
+  return endAt < 0 ? history : history.slice(0, endAt);
+}
+
+function afterHealing(history: readonly HistoryEvent[]): readonly HistoryEvent[] {
+  const healedAt = history.findLastIndex((it) => it.type === "fault" && it.fault === "healAll");
+  const rest = healedAt < 0 ? [] : history.slice(healedAt);
+  const endAt = rest.findIndex(disturbs);
+  return endAt < 0 ? rest : rest.slice(0, endAt);
+}
+
+function callsIn(load: readonly HistoryEvent[]): Call[] {
   const ends = new Map(load.flatMap((it) => (it.type === "return" ? [[it.id, it] as const] : [])));
   return load.flatMap((event) => (event.type === "call" ? { event, end: ends.get(event.id) } : []));
 }

@@ -42,9 +42,18 @@ test.each([
   expect(namesOf(historyOf(outcomes), nodes)).toEqual([]);
 });
 
-test("a run with a fault has no such doubt", () => {
+test("errors during the faults of a run are no doubt", () => {
   const fault: HistoryEvent = { type: "fault", atMs: 5, fault: "pause", members: ["n1"], result: "done", detail: "" };
   expect(namesOf([fault, ...historyOf("..x..")])).toEqual([]);
+});
+
+test.each([
+  [10, []],
+  [11, ['error of write "status 500"']],
+])("a node that recovers from errors %i times after all faults have ended", (times, expected) => {
+  const fault: HistoryEvent = { type: "fault", atMs: 0, fault: "kill", members: ["n1"], result: "done", detail: "" };
+  const calls = historyOf(`.${"x.".repeat(times)}`);
+  expect(namesOf([fault, { ...fault, fault: "healAll" }, ...calls])).toEqual(expected);
 });
 
 test("the proposed words have no part of a secret, and allow the error", () => {
