@@ -3,6 +3,7 @@
  */
 import { stackOf } from "../core/text.ts";
 import { nativeLibraryProblem } from "./native-library.ts";
+import { onFirstSignal } from "./signals.ts";
 
 /** `failed`: a check does not hold. `broken`: no verdict, as on a busy machine. `interrupted`: by Ctrl-C. */
 export const exitCodes = { passed: 0, failed: 1, usage: 2, broken: 3, interrupted: 130 } as const;
@@ -49,15 +50,13 @@ export async function afterVerdict<Result>(
   verdict: string,
   write: () => Result | Promise<Result>,
 ): Promise<Result | undefined> {
-  const signals = verdict === "violated" ? (["SIGINT", "SIGTERM"] as const) : [];
-  const goOn = (): void => undefined;
-  for (const signal of signals) process.once(signal, goOn);
+  const release = verdict === "violated" ? onFirstSignal(() => undefined) : undefined;
   try {
     return await write();
   } catch (error) {
     return void throwUnlessViolated(verdict, error);
   } finally {
-    for (const signal of signals) process.off(signal, goOn);
+    release?.();
   }
 }
 

@@ -1,6 +1,8 @@
 /*
  * Ends a command that has started members.
  */
+import { onSignals } from "../../../reports/signals.ts";
+
 /** 128 + SIGINT, as shells report it. */
 const interruptedExitCode = 130;
 
@@ -10,24 +12,22 @@ const interruptedExitCode = 130;
  */
 export class Interruption {
   readonly #controller = new AbortController();
-  readonly #handle = () => {
-    if (this.#controller.signal.aborted) process.exit(interruptedExitCode);
+  #wasSignalled = false;
+  readonly #release = onSignals(["SIGINT", "SIGTERM", "SIGHUP"], () => {
+    if (this.#wasSignalled) process.exit(interruptedExitCode);
+    this.#wasSignalled = true;
     process.stderr.write("\nfaultline: cleaning up; press Ctrl-C again to exit immediately\n");
     this.#controller.abort();
-  };
-
-  constructor() {
-    for (const name of ["SIGINT", "SIGTERM", "SIGHUP"] as const) process.on(name, this.#handle);
-  }
+  });
 
   get signal(): AbortSignal {
     return this.#controller.signal;
   }
 
-  /** Has the same effect as the first signal. */
+  /** Ends the command in order, as the first signal does. */
   readonly interrupt = (): void => this.#controller.abort();
 
   close(): void {
-    for (const name of ["SIGINT", "SIGTERM", "SIGHUP"] as const) process.off(name, this.#handle);
+    this.#release();
   }
 }

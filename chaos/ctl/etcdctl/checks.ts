@@ -3,9 +3,11 @@
  * number of keys need?). Both write below a prefix that must be empty, and delete their keys afterwards, also when
  * interrupted.
  */
+
 import { randomBytes } from "node:crypto";
 import { KV, Maintenance } from "../../../core/wire/gen/etcdserverpb/rpc_pb.ts";
 import { Progress } from "../../../reports/cli/command.ts";
+import { onFirstSignal } from "../../../reports/signals.ts";
 import { CtlError, ctlExit } from "../failure.ts";
 import { bytesOf } from "../raw-text.ts";
 import type { CtlCommand } from "./command.ts";
@@ -171,8 +173,7 @@ interface CheckLoad extends Pick<LoadOptions, "writesPerSecond" | "durationMs" |
 /** Runs a load and deletes the keys that it wrote. @throws CtlError when it was interrupted */
 async function loaded(session: Session, flags: CheckFlags, load: CheckLoad): Promise<LoadResult> {
   const stop = new AbortController();
-  const onSignal = (): void => stop.abort();
-  for (const signal of ["SIGINT", "SIGTERM"] as const) process.once(signal, onSignal);
+  const release = onFirstSignal(() => stop.abort());
   const prefix = bytesOf(flags.prefix);
   const progress = new Progress();
   let result: LoadResult;
@@ -191,7 +192,7 @@ async function loaded(session: Session, flags: CheckFlags, load: CheckLoad): Pro
     if (!stop.signal.aborted) await measure?.();
   } finally {
     progress.clear();
-    for (const signal of ["SIGINT", "SIGTERM"] as const) process.off(signal, onSignal);
+    release();
     await tidyUp(session, flags);
   }
   if (!stop.signal.aborted) return result;

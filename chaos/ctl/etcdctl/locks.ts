@@ -9,6 +9,7 @@ import type { ServiceError } from "@grpc/grpc-js";
 import { Lease } from "../../../core/wire/gen/etcdserverpb/rpc_pb.ts";
 import { Election, LeaderResponseSchema } from "../../../core/wire/gen/v3electionpb/election_pb.ts";
 import { Lock } from "../../../core/wire/gen/v3lockpb/lock_pb.ts";
+import { onFirstSignal } from "../../../reports/signals.ts";
 import { badArguments, CtlError, failureOf } from "../failure.ts";
 import { bytesOf, plain } from "../raw-text.ts";
 import type { CtlCommand } from "./command.ts";
@@ -90,7 +91,7 @@ async function holdLease(session: Session, TTL: bigint, lostText: string): Promi
   const { ID: id } = message;
   const stop = new AbortController();
   const interrupted = new Promise<undefined>((resolve) => {
-    for (const signal of ["SIGINT", "SIGTERM"] as const) process.once(signal, () => resolve(undefined));
+    onFirstSignal(() => resolve(undefined));
   });
   const lost = keepAlive(session, id, () => {}, stop.signal).then(() => {
     if (!stop.signal.aborted) throw new CtlError(lostText);
@@ -134,7 +135,7 @@ async function runHolding(
 async function observe(session: Session, name: string): Promise<void> {
   const stream = await session.serverStream(Election.method.observe, { name: bytesOf(name) });
   await new Promise<void>((resolve, reject) => {
-    for (const signal of ["SIGINT", "SIGTERM"] as const) process.once(signal, () => resolve());
+    onFirstSignal(resolve);
     stream.on("data", (bytes: Buffer) => {
       const { kv } = fromBinary(LeaderResponseSchema, bytes);
       if (kv !== undefined) write(keyValueLines(kv, session.flags.hex));

@@ -5,6 +5,7 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { messageOf, shellWord } from "../../../../../core/text.ts";
 import { isExecutable } from "../../../../../reports/paths.ts";
+import { onSignals } from "../../../../../reports/signals.ts";
 import { ClusterError, OptionError } from "../../../../cluster/cluster-error.ts";
 import { sendSignal } from "../../../../cluster/process/process-tree.ts";
 import { programNamed } from "../../../../cluster/programs.ts";
@@ -47,7 +48,7 @@ export async function runCommand(words: Words, logFile: string): Promise<Command
     sendSignal(sharesTerminal ? child.pid : -child.pid, signal);
   };
   let output: CommandOutput | undefined;
-  for (const signal of endingSignals) process.on(signal, forward);
+  const release = onSignals(endingSignals, forward);
   try {
     output = openOutput(logFile);
     const started = spawn(programOf(words), words.slice(1), {
@@ -61,7 +62,7 @@ export async function runCommand(words: Words, logFile: string): Promise<Command
   } catch (error) {
     throw new ClusterError(`the command could not be started: ${messageOf(error)}`);
   } finally {
-    for (const signal of endingSignals) process.off(signal, forward);
+    release();
     await output?.close();
   }
 }
