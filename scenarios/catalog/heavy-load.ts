@@ -4,8 +4,8 @@
  */
 
 import { scenario } from "../authoring/define-scenario.ts";
-import { isRepair } from "../plan/faults.ts";
-import type { Scenario } from "../plan/scenario.ts";
+import { isRepair, type PlannedFault } from "../plan/faults.ts";
+import type { GenerationContext, Scenario } from "../plan/scenario.ts";
 import { at } from "../plan/timeline.ts";
 import { oneOf } from "../random-values.ts";
 import { unvaried, variantOf } from "./search/search-scenario.ts";
@@ -20,12 +20,24 @@ export default scenario({
   worldsWhy: "faultline drill --search-s runs its loads at full pace",
   variant: (random, { pace }) => {
     const topic = oneOf(random.fork("topic"), searchTopics).generate(random, pace);
-    return { ...variantOf(topic, random, pace), faults: withTimedFault(topic.faults ?? []) };
+    return { ...variantOf(topic, random, pace), faults: onCore(withTimedFault(topic.faults ?? [])) };
   },
 });
 
+type FaultsOf = (context: GenerationContext) => readonly PlannedFault[];
+
+/** The simulated core has no slow links, and no process whose orderly end could be checked. */
+function onCore(faults: FaultsOf): FaultsOf {
+  return (context) =>
+    faults(context).flatMap((planned): PlannedFault[] => {
+      const { fault } = planned;
+      if (fault.fault === "shutDown") return [{ ...planned, fault: { fault: "terminate", target: fault.target } }];
+      return fault.fault === "slowLinks" ? [] : [planned];
+    });
+}
+
 /** The topics also wait for moments that only a drill sees. A plan that only waits therefore gets a kill too. */
-function withTimedFault(faults: Scenario["faults"]): Scenario["faults"] {
+function withTimedFault(faults: Scenario["faults"]): FaultsOf {
   return (context) => {
     const planned = typeof faults === "function" ? faults(context) : faults;
     const due = planned.filter(({ atMs, fault }) => atMs < context.safetyMs && !isRepair(fault));

@@ -28,7 +28,7 @@ import { runKeptPlan } from "./further-schedules.ts";
 import { withoutNeed, withPresentBuilds } from "./guest-targets.ts";
 import { adviceOnArchitecture } from "./other-system.ts";
 import type { Pool } from "./pool.ts";
-import { readPlan } from "./read-plan.ts";
+import { readPlan, simulatedPlanAt } from "./read-plan.ts";
 import { shrinkFailure } from "./shrink-failure.ts";
 import type { GuestKind } from "./store-guests.ts";
 
@@ -156,10 +156,11 @@ export class FailureExchange {
     const plan = await this.#load(file);
     const beganMs = performance.now();
     const unlessInterrupted = interruptibleSeries(signal);
-    const result = await runKeptPlan<undefined>(plan, async (each) => {
+    const runOne = async (each: AnyPlan) => {
       if (isGuestPlan(each)) return pool().runOnGuests(each, { keep: true });
       return signal.aborted ? undefined : unlessInterrupted(() => scopeOf(each).run(each, this.#mode));
-    });
+    };
+    const result = await runKeptPlan<undefined>(plan, runOne, { simulated: simulatedPlanAt(file) });
     if (result === undefined) {
       if (isTimeUp(signal)) onCutOff?.(file, performance.now() - beganMs);
       return undefined;

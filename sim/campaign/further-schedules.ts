@@ -11,6 +11,7 @@ import { type AnyPlan, isStepPlan } from "../../scenarios/plan/any-plan.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
 import type { RunResult } from "../../scenarios/run.ts";
 import { SimRandom } from "../random.ts";
+import { withRequiredFaults } from "./skipped-faults.ts";
 
 /** A plan that needs a certain one of three nodes as its leader has it in every third schedule. */
 export const furtherSchedulesMax = 32;
@@ -21,6 +22,8 @@ const effortMax = 12_000;
 export interface KeptPlanOptions {
   /** Of the run that wrote the plan. A run that repeats it exactly needs no further schedule. */
   readonly digest?: string | undefined;
+  /** The plan as the simulator has recorded it. Absent: it comes from a drill, so it needs each of its faults. */
+  readonly simulated?: Plan | undefined;
   /** Precedes each further schedule. The plan's own one has the number 1. */
   onSchedule?(number: number): void;
 }
@@ -34,11 +37,11 @@ export interface KeptPlanOptions {
 export async function runKeptPlan<Aborted extends undefined>(
   plan: AnyPlan,
   run: (plan: AnyPlan) => Promise<RunResult<AnyPlan> | Aborted>,
-  { digest, onSchedule }: KeptPlanOptions = {},
+  { digest, simulated, onSchedule }: KeptPlanOptions = {},
 ): Promise<RunResult<AnyPlan> | Aborted> {
   const own = await run(plan);
   if (own === undefined || own.verdict === "violated" || isFailure(own) || isStepPlan(plan)) return own;
-  if (digest !== undefined && own.digest === digest) return own;
+  if (digest !== undefined && own.digest === digest) return withRequiredFaults(own, simulated);
   let [best, schedules, effort]: [RunResult<AnyPlan>, number, number] = [own, 1, 0];
   for (const further of furtherSchedulesOf(plan).take(furtherSchedulesMax)) {
     onSchedule?.(schedules + 1);
@@ -50,7 +53,7 @@ export async function runKeptPlan<Aborted extends undefined>(
     effort += effortOf(result);
     if (effort >= effortMax) break;
   }
-  return { ...best, schedules };
+  return { ...withRequiredFaults(best, simulated), schedules };
 }
 
 /**

@@ -119,6 +119,16 @@ export async function withPresentBuilds(plan: AnyPlan, target?: string, used?: P
   return dated;
 }
 
+/**
+ * Returns a plan whose simulator has the same faults as that of the recorded one, and whose target is loaded. An earlier
+ * store file or folder is not, so the result is undefined if `--target` has replaced it by another kind of target.
+ */
+export function withAbilitiesOf(recorded: Plan, present: Plan): Plan | undefined {
+  if (recorded.folder !== undefined) return present.folder && present;
+  if (recorded.store === undefined) return recorded;
+  return present.store !== undefined && present.store.inProcess === recorded.store.inProcess ? present : undefined;
+}
+
 /** A user who asks for native guests accepts the loss of checks, also for the plans of an earlier fallback. */
 export function withoutNeed(plan: AnyPlan): AnyPlan {
   if (!isGuestPlan(plan) || plan.store === undefined) return plan;

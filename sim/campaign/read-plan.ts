@@ -12,7 +12,7 @@ import { testedTooLittle } from "../../scenarios/findings/judgement.ts";
 import { isOwnTarget, nativeMemberTarget } from "../../scenarios/history/tested.ts";
 import { type AnyPlan, isStepPlan } from "../../scenarios/plan/any-plan.ts";
 import { machineVersionOf } from "../../scenarios/plan/machine-version.ts";
-import { type HashedFile, missingWorkloadOf, type RecordedRun } from "../../scenarios/plan/plan.ts";
+import { type HashedFile, missingWorkloadOf, type Plan, type RecordedRun } from "../../scenarios/plan/plan.ts";
 import type { RunResult, RunSummary } from "../../scenarios/run.ts";
 import { issueText } from "../../scenarios/shape.ts";
 import { toolVersion } from "../../scenarios/version.ts";
@@ -92,6 +92,14 @@ function changeOfFolder(recorded: AnyPlan, replayed = recorded): string | undefi
   return copy === undefined || (isGuestPlan(recorded) && machineVersionOf(recorded) > 4)
     ? `the commands or settings of ${now.target} have changed since`
     : `files in ${copy.from} were probably added, changed or removed since, or the generated folder was edited; a replay copies the present files`;
+}
+
+/** Returns the plan at this path as the simulator has recorded it. Undefined for the plan of a drill. */
+export function simulatedPlanAt(path: string): Plan | undefined {
+  const { plan } = readPlanFile(path);
+  if (isStepPlan(plan) || verdictBeside(path).world === "real") return undefined;
+  // No plan file names its world. But only the simulator plans how long a sync takes, and gives a folder its builds.
+  return plan.syncMs.max > 0 && (plan.folder === undefined || isGuestPlan(plan)) ? plan : undefined;
 }
 
 /** A simulation does not repeat a run on real processes, so it must say so. Undefined for any other path. */

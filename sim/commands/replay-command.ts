@@ -33,10 +33,10 @@ import {
   noteOnDrill,
   noteOnShrunk,
   readPlan,
+  simulatedPlanAt,
   withRecordedCause,
 } from "../campaign/read-plan.ts";
 import { readWithRecordedBuilds } from "../campaign/recorded-builds.ts";
-import { withRequiredFaults } from "../campaign/skipped-faults.ts";
 import { isGuestPlan } from "../guest/world/target.ts";
 import type { RunMode } from "../scope.ts";
 import { scopeOf } from "../scope-of-plan.ts";
@@ -224,9 +224,7 @@ async function runPlan(path: string, plan: AnyPlan, { flags, mode, progress }: R
   if (usesInspector(plan, flags)) return runOne(plan).finally(() => inspector.close());
   const onSchedule = (number: number): void =>
     progress.show(`no failure so far; trying schedule ${number} of the plan`);
-  const digest = digestAt(path);
-  const run = await runKeptPlan<never>(plan, runOne, { digest, onSchedule });
-  return run.digest === digest ? run : withRequiredFaults(run);
+  return runKeptPlan<never>(plan, runOne, { digest: digestAt(path), simulated: simulatedPlanAt(path), onSchedule });
 }
 
 /** Shrinks and explains a run that does not hold. Ctrl-C only ends that work, so the verdict still decides the exit code. */
