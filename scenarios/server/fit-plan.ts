@@ -25,7 +25,7 @@ export interface Fitting {
   /** Returns why its world cannot make the fault, with the remedy. Absent: it can make all that `fit` leaves. */
   whyNot?(fault: Fault): string | undefined;
   /** Returns what would let it have the fault as planned. `made`: the weaker fault that it gets. */
-  remedyFor?(fault: Fault, made: Fault | undefined): string | undefined;
+  remedyFor?(fault: Fault, made: Fault | undefined, plan: Plan): string | undefined;
 }
 
 /** The faults of a plan that its user has asked for. With "allButPowerLosses", a kill may replace a power loss. */
@@ -116,7 +116,7 @@ function lostFaults(plan: Plan, fitted: Plan, server: Omit<Fitting, "fit">): Los
     const loss = changes
       ? `${server.name} gets it with ${changes.map(({ text }) => text).join(", and ")}`
       : `${server.name} cannot have it, or does not promise to survive it`;
-    const remedy = server.remedyFor?.(fault, made);
+    const remedy = server.remedyFor?.(fault, made, plan);
     const reason = server.whyNot?.(fault) ?? (remedy === undefined ? loss : `${loss}; ${remedy}`);
     const name = "powerLoss" in fault && fault.powerLoss ? "powerLoss" : fault.fault;
     return [{ planned, changed: changes?.map(({ field }) => field), entry: { kind: "fault", name, reason } }];

@@ -1,9 +1,11 @@
 /*
  * How both worlds fit plans to a store file: it refuses a name that the file lacks, and knows the remedy for each loss.
  */
+
 import { isRole } from "../plan/fault-fields.ts";
 import type { Fault } from "../plan/faults.ts";
 import { withoutPowerLoss } from "../plan/interrupt-faults.ts";
+import type { Plan } from "../plan/plan.ts";
 import type { Pace } from "../plan/profile.ts";
 import type { Fitting } from "../server/fit-plan.ts";
 import { didYouMean } from "../similar-names.ts";
@@ -25,11 +27,11 @@ export function storeFitting(name: string, store: StoreFacts, randomOf: RandomOf
       const remedy = didYouMean(unknown, operations, otherwise);
       return { problem: `scenario ${plan.scenario} names the operation "${unknown}", which ${name} lacks; ${remedy}` };
     },
-    remedyFor: (fault, made) => remedyFor(fault, made, store),
+    remedyFor: (fault, made, plan) => remedyFor(fault, made, plan, store),
   };
 }
 
-function remedyFor(fault: Fault, made: Fault | undefined, store: StoreFacts): string | undefined {
+function remedyFor(fault: Fault, made: Fault | undefined, plan: Plan, store: StoreFacts): string | undefined {
   const { has, nodes } = store;
   if (withoutPowerLoss(fault) !== fault && !survives(store, "powerLoss"))
     return "the store file excludes power losses, so plan a kill, or remove that exception";
@@ -39,7 +41,9 @@ function remedyFor(fault: Fault, made: Fault | undefined, store: StoreFacts): st
     return "add limits.stopMs to check its time and its exit code";
   if (made?.fault === "shutDown" && "withinMs" in fault && made.withinMs > fault.withinMs) return "lower limits.stopMs";
   const namesRole = "groups" in fault ? fault.groups.flat().some(isRole) : "target" in fault && isRole(fault.target);
-  return made !== undefined && namesRole && nodes > 1 && !has.includes("isLeader")
-    ? "add isLeader, or name a node"
-    : undefined;
+  if (made === undefined || !namesRole || nodes <= 1 || has.includes("isLeader")) return undefined;
+  if (plan.isWritten) return "add isLeader, or name a node";
+  return plan.meets?.includes("leaderChanged")
+    ? "add isLeader, or run rolling-restart if the store has no leader"
+    : "add isLeader";
 }

@@ -120,7 +120,9 @@ describe("a plan that is fitted to a store", () => {
     const plan = generateDrill({ ...leaderKilled, workload: plain }, 1);
     const fittedTo = (store: Partial<StoreFacts>) =>
       fitPlan(plan, storeFitting("kv.ts", { ...facts, ...store }, seededRandom), namedFaultsOf(leaderKilled));
-    expect(fittedTo({ nodes: 3 })).toEqual({ problem: expect.stringContaining("add isLeader") });
+    expect(fittedTo({ nodes: 3 })).toEqual({
+      problem: expect.stringContaining("add isLeader, or run rolling-restart"),
+    });
     expect(fittedTo({ nodes: 3, has: [...facts.has, "isLeader"] })).toMatchObject({ faults: plan.faults });
     expect(fittedTo({ nodes: 1 })).not.toHaveProperty("problem");
   });
