@@ -218,7 +218,7 @@ test("a stage shows its progress every 30 s, and never promises 0 s", async () =
 test("the progress counts an undecided run as the verdict does", async () => {
   vi.useFakeTimers();
   onTestFinished(() => void vi.useRealTimers());
-  const checks = [...passed.checks, unknownResult("doubts", 0, "a command has failed")];
+  const checks = [...passed.checks, unknownResult("procedure", 0, "a command has failed")];
   const { stdout, stderr } = await search([{ ...passed, verdict: "unknown", checks }], {}, () =>
     vi.advanceTimersByTime(31_000),
   );
