@@ -7,7 +7,7 @@ import { RuleError } from "../../steps/small-scope.ts";
 import { Blocked, fail } from "../failure.ts";
 import { isListed } from "../member/configuration.ts";
 import type { Member } from "../member/member.ts";
-import { isOneHistory } from "../rules/ledger.ts";
+import { holdsInLog, isOneHistory } from "../rules/ledger.ts";
 import { UndetectedLoss } from "../rules/limits.ts";
 import type { RaftCluster } from "../world/cluster.ts";
 import { runRounds, settle } from "../world/rounds.ts";
@@ -38,8 +38,11 @@ export function checkOneHistory(cluster: RaftCluster): void {
     }
   }
   if (!(history.limit instanceof UndetectedLoss) || history.ledger.hasLostWrite) return;
-  const isWhole = members.slice(0, cluster.setup.voters).every(({ raft }) => raft?.recoveryStatus === "normal");
-  if (isWhole && !cluster.hasChangeRequests && !hasWorked)
+  const [voters, others] = [members.slice(0, cluster.setup.voters), members.slice(cluster.setup.voters)];
+  const isWhole = voters.every(({ raft }) => raft?.recoveryStatus === "normal");
+  // A learner cannot lead, and no voter may lead without the committed entries that the learner has reported.
+  const isOnlyOnLearner = others.some(({ state }) => !voters.some((voter) => holdsInLog(voter, state)));
+  if (isWhole && !isOnlyOnLearner && !cluster.hasChangeRequests && !hasWorked)
     throw new RuleError("no-progress", "no leader commits a write after a loss of state that has cost no write");
   if (!hasWorked) history.limit = new Blocked("no leader works after a loss of state that no member has noticed");
 }

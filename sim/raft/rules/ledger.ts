@@ -131,6 +131,10 @@ export class Ledger {
 export const isOneHistory = (one: MachineState, other: MachineState): boolean =>
   sharedStateOf(one, other).index === Math.min(one.index, other.index);
 
+/** Whether the log of a running member has all entries of that state. */
+export const holdsInLog = (member: Member, state: MachineState): boolean =>
+  member.raft !== undefined && sharedStateOf(stateOfLog(member, member.raft), state).index === state.index;
+
 const endOf = ({ index, term }: MachineState): LogEnd => ({ lastIndex: index, lastTerm: term });
 
 const keyOf = ({ term, index, data }: Entry): string => `${term}/${index}/${decodeNumber(data)}`;
