@@ -50,6 +50,8 @@ interface LeaseCall {
 /** Renewals of one lease that wait until its checkpoint is reset. */
 interface Reset {
   readonly requestedMs: number;
+  /** False after a refusal, for example while too many proposals wait. Each tick tries again. */
+  isProposed: boolean;
   readonly callIds: number[];
   readonly queries: LeaseQuery[];
 }
@@ -244,7 +246,10 @@ export class LeaseCalls {
     this.#queries.tick(nowMs);
     if (this.#resets.size + this.#calls.size === 0) return;
     for (const [leaseId, reset] of this.#resets) {
-      if (nowMs - reset.requestedMs < config.readRetryMs) continue;
+      if (nowMs - reset.requestedMs < config.readRetryMs) {
+        reset.isProposed ||= this.#options.state.lessor.isPrimary && this.#proposeReset(leaseId, nowMs);
+        continue;
+      }
       this.#resets.delete(leaseId);
       for (const callId of reset.callIds) {
         const call = this.#calls.get(callId);
@@ -267,17 +272,25 @@ export class LeaseCalls {
    * none.
    */
   #pendingReset(leaseId: LeaseId, nowMs: number): Reset | undefined {
-    const { state, proposals } = this.#options;
+    const { state } = this.#options;
     if (!state.lessor.mustResetBeforeRenewal(leaseId)) return undefined;
     reached("lease/renewal-waited-for-checkpoint");
     const known = this.#resets.get(leaseId);
     if (known !== undefined) return known;
-    const reset: Reset = { requestedMs: nowMs, callIds: [], queries: [] };
+    const reset: Reset = {
+      requestedMs: nowMs,
+      isProposed: this.#proposeReset(leaseId, nowMs),
+      callIds: [],
+      queries: [],
+    };
     this.#resets.set(leaseId, reset);
-    const checkpoints = [{ leaseId, remainingTtlSeconds: 0 }];
-    // If this is refused or lost, it is proposed again with the renewals.
-    proposals.propose({ type: "leaseCheckpoint", checkpoints }, { requestId: undefined, nowMs });
     return reset;
+  }
+
+  /** A proposal that is lost later is made again when the renewals are repeated. */
+  #proposeReset(leaseId: LeaseId, nowMs: number): boolean {
+    const command = { type: "leaseCheckpoint", checkpoints: [{ leaseId, remainingTtlSeconds: 0 }] } as const;
+    return this.#options.proposals.propose(command, { requestId: undefined, nowMs }) === undefined;
   }
 
   #advanceStream(streamId: StreamId, nowMs: number): void {
