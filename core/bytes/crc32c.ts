@@ -17,7 +17,7 @@ const tables: Int32Array = makeTables();
 /** Smallest input for which a DataView is created. */
 const viewedBytesMin = 1_024;
 /** Smallest input for which the call of a world's checksum is worth its cost. */
-const delegatedBytesMin = 1_024;
+const delegatedBytesMin = 192;
 
 /**
  * CRC-32C of the bytes, as an unsigned 32-bit number. `seed` is the checksum of the preceding bytes, 0 for none:

@@ -14,16 +14,13 @@ import {
   recordChecksumBytes,
   sealRecord,
 } from "../../../core/index.ts";
-import { nativeChecksum } from "../native-checksum.ts";
+import { nativeChecksum as checksum } from "../native-checksum.ts";
 import { BackendError, DamagedBackend } from "../start-error.ts";
 import { formatKey } from "./lmdb-format.ts";
 
 type Bytes = Uint8Array;
 
 export const backendFormat = 2;
-
-/** A member has another instance, which reports a missing library. */
-const checksum = nativeChecksum({ warn: () => {} });
 
 /** Returns the stored form of a record in a buffer of its own. */
 export const sealed = (bucket: Bucket, key: Bytes, value: Bytes): Bytes =>

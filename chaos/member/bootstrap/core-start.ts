@@ -19,7 +19,7 @@ import { type DurableRecord, endOfLog } from "../disk/durable-record.ts";
 import { rewriteDoubtful } from "../disk.ts";
 import type { MemberFlags } from "../flags/flags.ts";
 import type { Log } from "../log/log.ts";
-import { nativeChecksum } from "../native-checksum.ts";
+import { nativeChecksum as checksum } from "../native-checksum.ts";
 import { realRandom } from "../random.ts";
 import { BackendError, DamagedBackend, replacementRemedy, StartError } from "../start-error.ts";
 import { etcdVersion } from "../version.ts";
@@ -60,7 +60,6 @@ export function startCore(start: {
   });
   let reportApplied = (_operation: string, _ok: boolean): void => {};
   const clock = new MemberClock(directory.points);
-  const checksum = nativeChecksum(log);
   const unsentAnswers = new UnsentAnswers(flags.config.answerBytesMax);
   const started = startFrom(directory.backend, {
     identity: { name: flags.name, memberId, clusterId, clientUrls: flags.advertiseClientUrls },

@@ -13,7 +13,7 @@ import { isDiskFullError } from "../disk/disk-reserve.ts";
 import { readSegments } from "../disk.ts";
 import type { MemberFlags } from "../flags/flags.ts";
 import type { Log } from "../log/log.ts";
-import { nativeChecksum } from "../native-checksum.ts";
+import { nativeChecksum as checksum } from "../native-checksum.ts";
 import { PeerNetwork } from "../network.ts";
 import type { PeerDialler } from "../peers/dial.ts";
 import type { TlsBySide } from "../ports/listeners.ts";
@@ -84,7 +84,6 @@ async function fetchBackend(start: RepairStart, identity: StoredIdentity, member
   const { memberId, clusterId, restoredFrom } = identity;
   const isListed = members.some((record) => record.memberId === memberId);
   const known = isListed ? members : [...identity.members, ...identity.contacts, ...members];
-  const checksum = nativeChecksum(log);
   const repair = new BackendRepair({
     memberId,
     // Not stored, so it must not exceed the number that the next start chooses.

@@ -5,7 +5,6 @@
 import { deepStrictEqual } from "node:assert";
 import { closeSync, copyFileSync, mkdirSync, openSync, rmSync, statSync, writeSync } from "node:fs";
 import { join } from "node:path";
-import { crc32c } from "@node-rs/crc32";
 import { locate } from "../../../../chaos/ctl/inspect/source.ts";
 import { restore } from "../../../../chaos/ctl/restore.ts";
 import { SnapshotFile } from "../../../../chaos/ctl/snapshot-file.ts";
@@ -20,6 +19,7 @@ import {
 } from "../../../../chaos/member/bootstrap/identity.ts";
 import { LogDisk, readSegments, rewriteDoubtful } from "../../../../chaos/member/disk.ts";
 import { type MemberFlags, readFlags } from "../../../../chaos/member/flags/flags.ts";
+import { nativeChecksum as crc32c } from "../../../../chaos/member/native-checksum.ts";
 import { seededRandom } from "../../../../chaos/member/random.ts";
 import {
   type Answer,

@@ -34,18 +34,7 @@ const distFiles = [
   "reports/native-library.js",
 ];
 /** The packages that the member and `etcdutl` load from `node_modules`. */
-const outsidePackages = [
-  "lmdb",
-  "koffi",
-  "@node-rs/bcrypt",
-  "@node-rs/crc32",
-  "@grpc/grpc-js",
-  "jose",
-  "selfsigned",
-  "ws",
-  "yaml",
-  "zx",
-];
+const outsidePackages = ["lmdb", "koffi", "@node-rs/bcrypt", "@grpc/grpc-js", "jose", "selfsigned", "ws", "yaml", "zx"];
 
 const manifestName = "member-package.json";
 /** The names of the files in the cache. */
