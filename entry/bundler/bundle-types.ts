@@ -39,15 +39,12 @@ export async function copyDeclarations(
   writeFileSync(join(to, "package.json"), '{ "type": "commonjs" }\n');
 }
 
-/**
- * Returns the text of each file without the declarations that no entry point uses. The plugin reads finished declarations,
- * so it needs no compiler, and package.json overrides its range for TypeScript. Its later releases need Node 22.
- */
+/** Returns the text of each file without the declarations that no entry point uses. */
 async function usedDeclarations(entries: readonly string[], from: string): Promise<ReadonlyMap<string, string>> {
   const { output } = await build({
     input: entries.map((name) => resolve(from, `${name}.d.ts`)),
     external: (name) => !name.startsWith(".") && !isAbsolute(name),
-    plugins: [dts({ dtsInput: true, tsconfig: false })],
+    plugins: [dts({ dtsOnly: true, tsconfig: false, generator: "oxc" })],
     checks: { bundlerTimings: false },
     output: { preserveModules: true },
     write: false,

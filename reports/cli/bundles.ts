@@ -65,7 +65,7 @@ export const ownBuildFiles = (): readonly string[] => [bundlePath("sim"), ...com
  * The packages inside the bundles of commands. A member loads them at each start, which takes much longer from their own
  * files. package.json declares their exact versions, so that `npm audit` reports on the code that runs.
  */
-export const bundledPackages = /^(?:@bufbuild\/protobuf|commander|pino|prom-client)(?:\/|$)/;
+export const bundledPackages = /^(?:@bufbuild\/protobuf|commander|pino|@prometheus-io\/client)(?:\/|$)/;
 
 /** The options of esbuild for CommonJS that node:vm runs, as Jest also does. Such code cannot use `import()`. */
 export const commonJsForm = {

@@ -21,9 +21,9 @@ const commands: fc.Arbitrary<Command> = fc.record({
 });
 
 describe("commands", () => {
-  test("are decoded to the same command, with or without a slab", () => {
+  test("are decoded to the same command, with or without a slab", async () => {
     const slab = new ByteSlab();
-    fc.assert(
+    await fc.assert(
       fc.property(commands, (command) => {
         const expected = plain(command);
         expect(plain(decodeCommand(encodeCommand(command)))).toBe(expected);
@@ -46,8 +46,8 @@ describe("commands", () => {
     expect(plain(decodeCommand(encodeCommand(command)))).toBe(plain(command));
   });
 
-  test("that are truncated or have another version are a broken invariant", () => {
-    fc.assert(
+  test("that are truncated or have another version are a broken invariant", async () => {
+    await fc.assert(
       fc.property(commands, fc.nat(), (command, draw) => {
         const bytes = encodeCommand(command);
         expect(() => decodeCommand(bytes.subarray(0, draw % bytes.length))).toThrow();

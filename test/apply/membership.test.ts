@@ -46,8 +46,8 @@ class SlowMembers {
 }
 
 describe("the replicated member list", () => {
-  test("changes like a plain map, and is restored from the backend unchanged", () => {
-    fc.assert(
+  test("changes like a plain map, and is restored from the backend unchanged", async () => {
+    await fc.assert(
       fc.property(fc.array(singleChanges, { maxLength: 12 }), (requests) => {
         const member = new TestMachine();
         const slow = new SlowMembers();

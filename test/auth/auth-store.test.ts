@@ -267,10 +267,10 @@ const permissions = fc.record({
   rangeEnd: fc.option(keys, { nil: undefined }),
 });
 
-test("stored users and roles are decoded unchanged", () => {
+test("stored users and roles are decoded unchanged", async () => {
   const users = fc.record({ name: names, passwordHash: names, noPassword: fc.boolean(), roles: fc.array(names) });
   const roles = fc.record({ name: names, permissions: fc.array(permissions) });
-  fc.assert(
+  await fc.assert(
     fc.property(users, roles, (user, role) => {
       expect(decodeUser(encodeUser(user))).toEqual(user);
       expect(decodeRole(encodeRole(role))).toEqual(role);
@@ -311,8 +311,8 @@ const verdicts = (store: AuthStore): unknown => ({
   hash: store.hash(),
 });
 
-test("a member makes the same permission decisions after a restart at any time", () => {
-  fc.assert(
+test("a member makes the same permission decisions after a restart at any time", async () => {
+  await fc.assert(
     fc.property(fc.array(changes, { maxLength: 25 }), (history) => {
       const auth = new TestAuth();
       for (const each of history) {

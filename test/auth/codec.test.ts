@@ -45,8 +45,8 @@ const identities: fc.Arbitrary<Identity> = fc.oneof(
 );
 const id = { origin: memberIdOf(3n), incarnation: 2, sequence: 9 };
 
-test("changes of users and roles, and identities, are decoded unchanged", () => {
-  fc.assert(
+test("changes of users and roles, and identities, are decoded unchanged", async () => {
+  await fc.assert(
     fc.property(changes, identities, (what, identity) => {
       const command: Command = { id, identity, request: change(what) };
       expect(plain(decodeCommand(encodeCommand(command)))).toBe(plain(command));

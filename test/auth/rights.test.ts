@@ -77,8 +77,8 @@ const someRange: fc.Arbitrary<KeyRange> = fc
   .filter(({ key, rangeEnd }) => rangeEnd === undefined || rangeEnd === "\0" || rangeEnd > key)
   .map(({ key, rangeEnd }) => range(key, rangeEnd));
 
-test("rights cover a range exactly when each of its keys is in a granted range", () => {
-  fc.assert(
+test("rights cover a range exactly when each of its keys is in a granted range", async () => {
+  await fc.assert(
     fc.property(fc.array(someRange, { maxLength: 5 }), someRange, (granted, asked) => {
       const wanted = probes.filter((probe) => holds(asked, probe));
       const expected = wanted.every((probe) => granted.some((each) => holds(each, probe)));

@@ -176,7 +176,7 @@ class Connection {
     this.#meter = meter;
     this.#headers = headerBlocks(`127.0.0.1:${port}`, path);
     this.#socket = connect({ port, host: "127.0.0.1", noDelay: true });
-    this.#socket.on("data", (piece) => this.#receive(piece));
+    this.#socket.on("data", (piece: Buffer) => this.#receive(piece));
     this.opened = new Promise((resolve, reject) => {
       this.#socket.once("connect", resolve);
       this.#socket.on("error", (error) => (this.#closing ? undefined : reject(error)));

@@ -3,7 +3,7 @@
  * or promise joins by one row in a table below; damage/ has the damages.
  */
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { checksByNames } from "../../scenarios/check/all.ts";
 import { checksOfPlan } from "../../scenarios/check/of-plan.ts";
@@ -83,7 +83,7 @@ interface Checked {
   readonly check: Check;
 }
 
-function expectNoticed({ places }: Damage, histories: readonly Checked[]): void {
+async function expectNoticed({ places }: Damage, histories: readonly Checked[]): Promise<void> {
   const cases = histories.flatMap((history) => places(history.subject).map((edits) => ({ ...history, edits })));
   expect(cases.length, "the places at which the damage applies").toBeGreaterThan(0);
   const isNoticed = (place: number): void => {
@@ -92,7 +92,7 @@ function expectNoticed({ places }: Damage, histories: readonly Checked[]): void 
       expect(verdict, `${subject.name}: ${detail}\nedits: ${JSON.stringify(edits)}`).toBe("violated");
     }
   };
-  fc.assert(fc.property(fc.noBias(fc.nat(cases.length - 1)), isNoticed), { numRuns: 4, endOnFailure: true });
+  await fc.assert(fc.property(fc.noBias(fc.nat(cases.length - 1)), isNoticed), { numRuns: 4, endOnFailure: true });
 }
 
 test("every check and every promise of a store has a damage", () => {

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { checkHistory, faultPlan, type HistoryEvent, kvHistory, kvRequest, toHold } from "../../check.ts";
 import { lackingResult } from "../../scenarios/check/verdict.ts";
@@ -6,12 +6,13 @@ import { operationKind } from "../../scenarios/findings/run-tally.ts";
 import { emptyTally } from "../../scenarios/findings/tally.ts";
 import type { ProgramFault } from "../../scenarios/program/faults.ts";
 import { settingsOf } from "../../sim/program/options.ts";
+import { runProperty } from "../kit/run-property.ts";
 import { syntheticRun } from "../reports/synthetic.ts";
 
 expect.extend({ toHold });
 
-test("every generated history holds", () => {
-  fc.assert(
+test("every generated history holds", async () => {
+  await fc.assert(
     fc.property(kvHistory(), (history) => {
       expect(history).toHold();
     }),
@@ -19,12 +20,12 @@ test("every generated history holds", () => {
   );
 });
 
-test("a store whose reads return nothing fails toHold, and its history shrinks to a write and a read", () => {
+test("a store whose reads return nothing fails toHold, and its history shrinks to a write and a read", async () => {
   const forget = (event: HistoryEvent): HistoryEvent =>
     event.type === "return" && event.outcome === "ok" && event.answer.op === "range"
       ? { ...event, answer: { op: "range", kvs: [], count: 0, more: false } }
       : event;
-  const result = fc.check(
+  const result = await runProperty(
     fc.property(kvHistory(), (history) => {
       expect(history.map(forget)).toHold();
     }),
@@ -55,36 +56,36 @@ test("an unknown verdict fails toHold and its negation, and other values are ref
   expect(() => expect([{ type: "call" }]).toHold()).toThrow('"atMs" of a call event');
 });
 
-test("requests are of all kinds and use only the given keys", () => {
-  const requests = fc.sample(kvRequest({ keys: ["x"] }), { seed: 1, numRuns: 100 });
+test("requests are of all kinds and use only the given keys", async () => {
+  const requests = await fc.sample(kvRequest({ keys: ["x"] }), { seed: 1, numRuns: 100 });
   expect(new Set(requests.map(({ op }) => op))).toEqual(new Set(["range", "put", "deleteRange", "txn"]));
   expect(new Set(JSON.stringify(requests).match(/"key":"\w+"/g))).toEqual(new Set(['"key":"x"']));
 });
 
-test.each([1, 5])("simulate accepts the generated faults for %i members", (members) => {
-  for (const faults of fc.sample(faultPlan({ members }), { seed: 1, numRuns: 30 })) {
+test.each([1, 5])("simulate accepts the generated faults for %i members", async (members) => {
+  for (const faults of await fc.sample(faultPlan({ members }), { seed: 1, numRuns: 30 })) {
     expect(settingsOf({ members, faults }).planned).toEqual(faults);
   }
 });
 
-test("a storm has many faults of the wanted kinds, and ends them within its duration", () => {
+test("a storm has many faults of the wanted kinds, and ends them within its duration", async () => {
   const options = { storm: { failoverMs: 500 }, durationMs: 10_000 };
-  const plans = fc.sample(faultPlan(options), { seed: 1, numRuns: 20 }).filter(({ length }) => length > 0);
+  const plans = (await fc.sample(faultPlan(options), { seed: 1, numRuns: 20 })).filter(({ length }) => length > 0);
   expect(Math.max(...plans.map(({ length }) => length))).toBeGreaterThan(60);
   for (const faults of plans) {
     expect(settingsOf({ faults }).planned).toEqual(faults);
     expect(faults.at(-1)?.fault).toEqual({ fault: "healAll" });
     expect(faults.at(-1)?.atMs).toBeLessThan(10_000);
   }
-  const pauses = fc.sample(faultPlan({ ...options, kinds: ["pause"] }), { seed: 1, numRuns: 20 }).flat();
+  const pauses = (await fc.sample(faultPlan({ ...options, kinds: ["pause"] }), { seed: 1, numRuns: 20 })).flat();
   const names = pauses.map(({ fault }) => (fault.fault === "interrupt" ? fault.by : fault.fault));
   expect(new Set(names)).toEqual(new Set(["pause", "resume", "healNetwork", "healAll"]));
 });
 
-test("a storm shrinks to one move", () => {
+test("a storm shrinks to one move", async () => {
   const hasIsolation = (faults: ProgramFault[]) => faults.some(({ fault }) => fault.fault === "isolate");
   const plans = faultPlan({ storm: { failoverMs: 500 } });
-  const { counterexample } = fc.check(
+  const { counterexample } = await runProperty(
     fc.property(plans, (faults) => !hasIsolation(faults)),
     { seed: 1 },
   );
@@ -100,11 +101,11 @@ test.each([
   expect(() => faultPlan({ ...options, storm: { failoverMs: 500 } })).toThrow(message);
 });
 
-test("a fault plan shrinks to one short fault, and its path repeats it", () => {
+test("a fault plan shrinks to one short fault, and its path repeats it", async () => {
   const isLateKill = ({ atMs, fault }: ProgramFault) => fault.fault === "kill" && atMs >= 5_000;
   const property = fc.property(faultPlan(), (faults) => !faults.some(isLateKill));
-  const { counterexample, counterexamplePath } = fc.check(property, { seed: 1 });
+  const { counterexample, counterexamplePath } = await runProperty(property, { seed: 1 });
   expect(counterexample).toMatchObject([[{ atMs: 5_000, forMs: 1 }]]);
-  const again = fc.check(property, { seed: 1, path: counterexamplePath ?? "", endOnFailure: true });
+  const again = await runProperty(property, { seed: 1, path: counterexamplePath ?? "", endOnFailure: true });
   expect(again).toMatchObject({ counterexample, numRuns: 1 });
 });

@@ -2,7 +2,7 @@
  * Histories without revisions: lost writes, stale reads, and the final reads that wait for them.
  */
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { bytesOfText, type Reply } from "../../core/index.ts";
 import { divergenceOf } from "../../reports/explain/divergence.ts";

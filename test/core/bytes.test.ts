@@ -2,7 +2,7 @@
  * The conversions of core that have a fast path for small values agree with those of the platform.
  */
 import { deepStrictEqual, strictEqual } from "node:assert";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { test } from "vitest";
 import { ByteReader, bytesOfCount, bytesOfId, readCount } from "../../core/bytes/byte-io.ts";
 import { ByteSlab } from "../../core/bytes/byte-slab.ts";
@@ -41,9 +41,9 @@ test("byte strings of each length are converted and copied completely", () => {
   }
 });
 
-test("texts with and without characters beyond ASCII are encoded as UTF-8", () => {
+test("texts with and without characters beyond ASCII are encoded as UTF-8", async () => {
   const texts = fc.string({ unit: fc.constantFrom("\0", "a", "\x7f", "\x80", "ÿ", "€", "😀"), maxLength: 3 });
-  fc.assert(
+  await fc.assert(
     fc.property(texts, (text) => {
       deepStrictEqual(utf8Encode(text), new TextEncoder().encode(text));
       strictEqual(utf8Decode(utf8Encode(text)), text);

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { seededRandom } from "../../chaos/member/random.ts";
 import { incarnationMax, nextIncarnation } from "../../core/raft/recovery/next-incarnation.ts";
@@ -14,9 +14,9 @@ function numbersOf(count: number, start: { readonly previous: number; readonly w
 }
 
 describe("the incarnation of a member", () => {
-  test("increases with every start, whatever the clock shows", () => {
+  test("increases with every start, whatever the clock shows", async () => {
     const anyMs = fc.oneof(fc.integer(), fc.double({ noNaN: true }));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.nat(incarnationMax), anyMs, fc.string(), (previous, wallClockMs, seed) => {
         const next = nextIncarnation({ previous, wallClockMs, random: randomOf(seed) });
         expect(next).toBeGreaterThan(previous);

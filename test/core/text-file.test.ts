@@ -2,7 +2,7 @@
  * Text files as editors and shells save them: one decoder accepts all their encodings and reports invalid bytes.
  */
 import { gunzipSync, gzipSync } from "node:zlib";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { decodeText } from "../../core/wire/text-file.ts";
 
@@ -54,7 +54,7 @@ describe("a text file", () => {
     expect(error([...gzipSync("a text").subarray(0, 12)])).toContain("f: cannot be decompressed: unexpected end");
   });
 
-  test("is accepted and decoded exactly as by Node's strict UTF-8 decoder", () => {
+  test("is accepted and decoded exactly as by Node's strict UTF-8 decoder", async () => {
     const node = (bytes: Uint8Array): string | undefined => {
       try {
         return new TextDecoder("utf-8", { fatal: true }).decode(bytes);
@@ -66,7 +66,7 @@ describe("a text file", () => {
     const limits = [
       0x0a, 0x41, 0x7f, 0x80, 0x8f, 0x90, 0x9f, 0xa0, 0xbf, 0xc1, 0xc2, 0xe0, 0xed, 0xef, 0xf0, 0xf4, 0xf5,
     ];
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(fc.constantFrom(...limits), { maxLength: 8 }), (random) => {
         const bytes = Uint8Array.from([0x41, 0x41, ...random]);
         const decoded = decodeText("f", bytes, gunzip);

@@ -3,6 +3,7 @@
  * sequence is shrunk. The same seed gives the same sequences.
  */
 import * as fc from "fast-check";
+import { runProperty } from "../kit/run-property.ts";
 import { authSequences } from "./auth-arbitraries.ts";
 import { clusterSequences } from "./cluster-arbitraries.ts";
 import { dataSequences } from "./data-arbitraries.ts";
@@ -67,7 +68,7 @@ export async function runCampaign(options: CampaignOptions): Promise<CampaignRes
       for (; state.done < goal && options.isOver?.() !== true; state.seed++) {
         const { seed } = state;
         const endMs = performance.now() + runMs;
-        const property = fc.asyncProperty(arbitrary, async (sequence) => {
+        const property = fc.property(arbitrary, async (sequence) => {
           // fast-check's own time limit would leave a sequence running while the next one starts.
           if (performance.now() > endMs) return;
           const verdict = await compare(lane, sequence);
@@ -81,7 +82,7 @@ export async function runCampaign(options: CampaignOptions): Promise<CampaignRes
         });
         const place = path === undefined ? {} : { path };
         const settings = { seed, numRuns: sequencesPerSeed, ...place };
-        const result = await fc.check(property, settings);
+        const result = await runProperty(property, settings);
         if (result.failed) {
           const again = `--family ${name} --seed ${seed} --path ${result.counterexamplePath ?? "0"}`;
           const error: unknown = result.errorInstance;

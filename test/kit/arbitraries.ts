@@ -1,7 +1,7 @@
 /*
  * fast-check arbitraries for values that many tests need: ids, bytes, log entries, configurations.
  */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { compareIds, indexOf, type MemberId, memberIdOf, type Term, termOf } from "../../core/ids.ts";
 import type { Configuration, Entry, EntryKind } from "../../core/raft/message.ts";
 

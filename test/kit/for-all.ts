@@ -2,7 +2,7 @@
  * Declares a test that holds for random values. The package @fast-check/vitest does the same, but its import takes
  * seconds and 300 MB in each worker.
  */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { test } from "vitest";
 
 /** A failure prints its seed and the smallest values that fail. */
@@ -11,7 +11,8 @@ export function forAll<Values extends [unknown, ...unknown[]]>(
   parameters: fc.Parameters<NoInfer<Values>> = {},
 ): (name: string, check: (...values: Values) => void) => void {
   return (name, check) => {
-    const property = fc.asyncProperty<Values>(...arbitraries, async (...values) => check(...values));
+    // fast-check passes a context after the values.
+    const property = fc.property<Values>(...arbitraries, (...given) => check(...(given.slice(0, -1) as Values)));
     test(name, () => fc.assert(property, parameters));
   };
 }

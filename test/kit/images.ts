@@ -4,8 +4,7 @@
 import { execFileSync } from "node:child_process";
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
-import { Header, type HeaderData } from "tar/header";
-import { Pax } from "tar/pax";
+import { Header, type HeaderData, Pax } from "tar/core";
 import { programNamed } from "../../chaos/cluster/programs.ts";
 
 /**

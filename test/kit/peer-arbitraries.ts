@@ -1,7 +1,7 @@
 /*
  * fast-check arbitraries for messages between members: each is valid, but its sender may be unknown.
  */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { type RefusalName, refusals } from "../../core/errors.ts";
 import { indexOf, leaseIdOf, memberIdOf, termOf } from "../../core/ids.ts";
 import type { PeerMessage } from "../../core/peer/message.ts";

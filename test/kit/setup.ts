@@ -1,7 +1,7 @@
 /*
  * Runs before each test file. Most files share their worker process with earlier and later ones.
  */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { afterAll, expect, vi } from "vitest";
 import { usePartOfPorts } from "../../chaos/cluster/link/free-ports.ts";
 import { workersMax } from "./workers.ts";

@@ -6,12 +6,12 @@ import { type Expiry, ExpiryQueue } from "../../core/lease/expiry-queue.ts";
 const expiryOf = (id: number, dueMs: number): Expiry => ({ leaseId: leaseIdOf(BigInt(id)), dueMs, position: -1 });
 
 describe("the expiry queue", () => {
-  test("returns the lease that is due first, by id among equals, after any additions, moves and removals", () => {
+  test("returns the lease that is due first, by id among equals, after any additions, moves and removals", async () => {
     const steps = fc.array(
       fc.record({ id: fc.nat(15), what: fc.constantFrom("add", "move", "remove"), dueMs: fc.nat(20) }),
       { maxLength: 80, size: "max" },
     );
-    fc.assert(
+    await fc.assert(
       fc.property(steps, (script) => {
         const queue = new ExpiryQueue();
         const present = new Map<number, Expiry>();

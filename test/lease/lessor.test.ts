@@ -91,9 +91,9 @@ const steps: fc.Arbitrary<Step> = fc.oneof(
 );
 
 describe("the lessor", () => {
-  test("returns the same keys, times, expiries and answers as a simple implementation, through leaderships and restarts", () => {
+  test("returns the same keys, times, expiries and answers as a simple implementation, through leaderships and restarts", async () => {
     const script = fc.array(fc.tuple(steps, fc.nat(2_500)), { maxLength: 80, size: "max" });
-    fc.assert(
+    await fc.assert(
       fc.property(script, (timed) => {
         const backend = new SimBackend();
         const lessor = lessorOf({}, backend);
@@ -247,7 +247,7 @@ describe("the lessor", () => {
     });
   });
 
-  test("stores a lease as etcd's protobuf and decodes it unchanged", () => {
+  test("stores a lease as etcd's protobuf and decodes it unchanged", async () => {
     const record = { leaseId: id(300), ttlSeconds: 5, remainingTtlSeconds: 0 };
     expect([...encodeLease(record)]).toEqual([0x08, 0xac, 0x02, 0x10, 5]);
     const records = fc.record({
@@ -255,7 +255,7 @@ describe("the lessor", () => {
       ttlSeconds: fc.nat(9_000_000_000),
       remainingTtlSeconds: fc.nat(9_000_000_000),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(records, (each) => {
         expect(decodeLease(encodeLease(each))).toEqual(each);
       }),

@@ -21,8 +21,8 @@ describe("crc32c", () => {
     expect(crc32c(new Uint8Array(0))).toBe(0);
   });
 
-  test("equals the bitwise definition, in one call or continued from any position", () => {
-    fc.assert(
+  test("equals the bitwise definition, in one call or continued from any position", async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 100 }), fc.nat(100), (bytes, cut) => {
         const at = Math.min(cut, bytes.length);
         const expected = slowCrc32c(bytes);
@@ -33,9 +33,9 @@ describe("crc32c", () => {
     );
   });
 
-  test("can be converted to another seed without the bytes", () => {
+  test("can be converted to another seed without the bytes", async () => {
     const seeds = fc.nat(0xffff_ffff);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.nat(70_000), seeds, seeds, (length, seed, other) => {
         const bytes = new Uint8Array(length).fill(length);
         expect(crc32cWithSeed({ sum: crc32c(bytes, seed), seed, length }, other)).toBe(crc32c(bytes, other));
@@ -43,8 +43,8 @@ describe("crc32c", () => {
     );
   });
 
-  test("gives the same result for long and short inputs, at any offset, and through a DataView", () => {
-    fc.assert(
+  test("gives the same result for long and short inputs, at any offset, and through a DataView", async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ minLength: 900, maxLength: 1_200 }), fc.nat(40), fc.nat(), (bytes, before, seed) => {
         const around = new Uint8Array(before + bytes.length + 3).fill(0xa5);
         around.set(bytes, before);

@@ -1,7 +1,7 @@
 /*
  * Changes of a few keys, found through the index. They must equal those found by reading the whole history.
  */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { textOfBytes } from "../../core/bytes/bytes.ts";
 import { revisionOf } from "../../core/ids.ts";
@@ -19,7 +19,7 @@ const single = (key: string) => ({ from: key, to: `${key}\0` });
 const all = Number.POSITIVE_INFINITY;
 
 describe("the changes of a few keys", () => {
-  test("equal those found by reading the whole history, also in parts and during a compaction", () => {
+  test("equal those found by reading the whole history, also in parts and during a compaction", async () => {
     const key = fc.constantFrom("a", "b", "ba", "c", "d");
     const write = fc.record({ key, deletes: fc.boolean() });
     const limits = fc.record({ revisions: fc.integer({ min: 1, max: 5 }), bytes: fc.integer({ min: 1, max: 60 }) });
@@ -32,7 +32,7 @@ describe("the changes of a few keys", () => {
       limits,
     });
     let compared = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(inputs, ({ requests, range, compactBack, pieces, restarts, limits: { revisions, bytes } }) => {
         const member = new TestMachine({ compactionEntriesPerTickMax: 1 });
         for (const [number, writes] of requests.entries()) {

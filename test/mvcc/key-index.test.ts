@@ -36,8 +36,8 @@ function indexOfHistory(history: readonly Revision[]): KeyIndex {
 }
 
 describe("the revisions of one key", () => {
-  test("a read at a revision finds the newest change at or before it", () => {
-    fc.assert(
+  test("a read at a revision finds the newest change at or before it", async () => {
+    await fc.assert(
       fc.property(histories, fc.nat(60), (history, at) => {
         const index = indexOfHistory(history);
         const expected = history.filter(({ main }) => main <= at).at(-1);
@@ -53,8 +53,8 @@ describe("the revisions of one key", () => {
     );
   });
 
-  test("a generation begins with the first put after a tombstone, with version 1", () => {
-    fc.assert(
+  test("a generation begins with the first put after a tombstone, with version 1", async () => {
+    await fc.assert(
       fc.property(histories, (history) => {
         const index = indexOfHistory(history);
         const lastTombstone = history.findLastIndex(({ tombstone }) => tombstone);
@@ -66,8 +66,8 @@ describe("the revisions of one key", () => {
     );
   });
 
-  test("a compaction keeps the newest change up to its revision, unless that is an older tombstone, and all later changes", () => {
-    fc.assert(
+  test("a compaction keeps the newest change up to its revision, unless that is an older tombstone, and all later changes", async () => {
+    await fc.assert(
       fc.property(histories, fc.nat(60), (history, at) => {
         const index = indexOfHistory(history);
         const newest = history.filter(({ main }) => main <= at).at(-1);
@@ -112,8 +112,8 @@ describe("all keys in byte order", () => {
     return found;
   };
 
-  test("a scan returns exactly the keys of its interval in ascending order, after any additions and removals", () => {
-    fc.assert(
+  test("a scan returns exactly the keys of its interval in ascending order, after any additions and removals", async () => {
+    await fc.assert(
       fc.property(steps, intervals, (script, interval) => {
         const tree = new TreeIndex();
         const present = new Set<string>();
@@ -139,8 +139,8 @@ describe("all keys in byte order", () => {
     );
   });
 
-  test("keys beyond the bound of the Map are found, counted and removed like the others", () => {
-    fc.assert(
+  test("keys beyond the bound of the Map are found, counted and removed like the others", async () => {
+    await fc.assert(
       fc.property(steps, fc.nat(5), (script, mappedKeysMax) => {
         const tree = new TreeIndex(mappedKeysMax);
         const present = new Map<string, KeyIndex>();
@@ -168,8 +168,8 @@ describe("all keys in byte order", () => {
     expect(largest).toBe(3);
   });
 
-  test("keys that are loaded together give the same index as keys added one by one", () => {
-    fc.assert(
+  test("keys that are loaded together give the same index as keys added one by one", async () => {
+    await fc.assert(
       fc.property(fc.uniqueArray(names, { maxLength: 600 }), steps, intervals, (loaded, script, interval) => {
         const [tree, reference] = [new TreeIndex(), new TreeIndex()];
         const present = new Set(loaded);

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { KeyIndex } from "../../core/mvcc/key-index.ts";
 import { inOrder } from "../../core/mvcc/key-order.ts";
@@ -19,12 +19,12 @@ const beginning = fc.constantFrom(
   "\xff\xff\xff\xff\xff\xff",
 );
 
-test("any number of keys is sorted by bytes, whatever prefixes they share", () => {
+test("any number of keys is sorted by bytes, whatever prefixes they share", async () => {
   const texts = fc.uniqueArray(
     fc.tuple(beginning, tail).map(([a, b]) => a + b),
     { minLength: 1_200, maxLength: 3_000 },
   );
-  fc.assert(
+  await fc.assert(
     fc.property(texts, (names) => {
       const sorted = finish(inOrder(names.map((name) => new KeyIndex(name))));
       expect(textsOf(sorted)).toEqual([...names].sort(byBytes));

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { bytesOfText } from "../../core/bytes/bytes.ts";
 import { KeyTable } from "../../core/mvcc/key-table.ts";

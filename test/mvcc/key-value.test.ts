@@ -32,8 +32,8 @@ describe("stored bytes", () => {
     expect([...encodeTombstone(bytesOfText("k"))]).toEqual([0x0a, 1, 0x6b]);
   });
 
-  test("a stored key-value is decoded to the same key-value", () => {
-    fc.assert(
+  test("a stored key-value is decoded to the same key-value", async () => {
+    await fc.assert(
       fc.property(keyValues, (keyValue) => {
         const stored = encodeKeyValue(keyValue, new ByteSlab());
         expect(decodeKeyValue(stored)).toEqual(keyValue);
@@ -42,9 +42,9 @@ describe("stored bytes", () => {
     );
   });
 
-  test("a revision has 17 bytes, a tombstone's 18, and byte order equals the order of changes", () => {
+  test("a revision has 17 bytes, a tombstone's 18, and byte order equals the order of changes", async () => {
     const revision = fc.record({ main: counts, sub: fc.nat(), tombstone: fc.boolean() });
-    fc.assert(
+    await fc.assert(
       fc.property(revision, revision, (a, b) => {
         const aBytes = encodeRevision(a.main, a.sub, a.tombstone);
         expect(aBytes.length).toBe(a.tombstone ? 18 : 17);

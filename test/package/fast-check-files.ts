@@ -60,7 +60,7 @@ test("toHold", () =>
 
 /** In the form that the manual of 0.5.0 shows. The path and the plan are those of that release. */
 export const releasedTest = `
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { faultPlan } from "faultline/check";
 import { expect, test } from "vitest";
 

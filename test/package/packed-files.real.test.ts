@@ -108,7 +108,15 @@ test("each package inside a bundle is the lowest version that its dependency all
   }));
   const { packages } = JSON.parse(readFileSync(join(root, "package-lock.json"), "utf8"));
   expect(copies.filter(({ name }) => packages[`node_modules/${name}`].dev)).toEqual([]);
-  const direct = ["@bufbuild/protobuf", "commander", "gecko-profiler-demangle", "jose", "pino", "prom-client"];
+  const direct = [
+    "@bufbuild/protobuf",
+    "@prometheus-io/client",
+    "commander",
+    "fast-check",
+    "gecko-profiler-demangle",
+    "jose",
+    "pino",
+  ];
   expect(copies.filter(({ name }) => name in manifest.dependencies)).toEqual(
     direct.map((name) => ({ name, version: manifest.dependencies[name].replace("^", "") })),
   );
@@ -134,7 +142,7 @@ test.each([
 
 test.each(["mts", "cts"])("a .%s file can pass the shipped generators to its own fast-check", async (extension) => {
   const lines = [
-    'import fc from "fast-check";',
+    'import * as fc from "fast-check";',
     'import { kvRequest } from "faultline/check";',
     "fc.tuple(kvRequest());",
   ];

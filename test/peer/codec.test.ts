@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { crc32c } from "../../core/bytes/crc32c.ts";
 import { indexOf, memberIdOf, termOf } from "../../core/ids.ts";
@@ -17,8 +17,8 @@ function sealed(...content: readonly number[]): Uint8Array {
 
 describe("peer messages as bytes", () => {
   for (const [type, arbitrary] of Object.entries(arbitraries)) {
-    it(`a ${type} message is decoded as it was sent`, () => {
-      fc.assert(
+    it(`a ${type} message is decoded as it was sent`, async () => {
+      await fc.assert(
         fc.property(arbitrary as fc.Arbitrary<PeerMessage>, (sent) => {
           expect(decodePeerMessage(encodePeerMessage(sent))).toEqual(sent);
         }),
@@ -27,8 +27,8 @@ describe("peer messages as bytes", () => {
     });
   }
 
-  it("a truncated message and one with additional bytes are malformed", () => {
-    fc.assert(
+  it("a truncated message and one with additional bytes are malformed", async () => {
+    await fc.assert(
       fc.property(message, bytes, (sent, more) => {
         const whole = encodePeerMessage(sent);
         for (let length = 0; length < whole.length; length++) {
@@ -41,11 +41,11 @@ describe("peer messages as bytes", () => {
     );
   });
 
-  it("the decoder never throws, whatever bytes it gets", () => {
+  it("the decoder never throws, whatever bytes it gets", async () => {
     const framed = fc
       .tuple(fc.nat(20), fc.uint8Array({ maxLength: 80 }))
       .map(([kindByte, rest]) => sealed(peerCodecVersion, kindByte, ...rest));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.oneof(framed, fc.uint8Array({ maxLength: 80 })), (received) => {
         const decoded = decodePeerMessage(received);
         if ("malformed" in decoded) expect(decoded.malformed).not.toBe("");
@@ -55,9 +55,9 @@ describe("peer messages as bytes", () => {
     );
   });
 
-  it("a message with one to four changed bytes is malformed", () => {
+  it("a message with one to four changed bytes is malformed", async () => {
     const change = fc.uint8Array({ minLength: 1, maxLength: 4 }).filter((some) => some.some((byte) => byte !== 0));
-    fc.assert(
+    await fc.assert(
       fc.property(message, fc.nat(), change, (sent, from, masks) => {
         const changed = encodePeerMessage(sent).slice();
         for (const [position, mask] of masks.entries()) {

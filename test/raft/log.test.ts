@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { emptyBytes } from "../../core/bytes/bytes.ts";
 import { indexOf, noIndex, noTerm, termOf } from "../../core/ids.ts";

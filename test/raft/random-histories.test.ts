@@ -4,7 +4,7 @@
  * members must continue undisturbed. The first member must stop, or recover and hold the same entries as they do.
  * The raft scope does not cover this: it changes no members beside a restored sole voter.
  */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect } from "vitest";
 import { utf8Decode, utf8Encode } from "../../core/bytes/bytes.ts";
 import { indexOf, memberIdOf } from "../../core/ids.ts";

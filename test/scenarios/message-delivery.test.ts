@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import type { LinkParameters } from "../../scenarios/plan/faults.ts";
 import { deliveryOf } from "../../scenarios/plan/message-delivery.ts";

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from "node:util";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { scenarioNamed, scenarios } from "../../scenarios/catalog/index.ts";
 import { generatePlan } from "../../scenarios/generate/generate-plan.ts";

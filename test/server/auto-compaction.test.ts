@@ -74,9 +74,9 @@ test("without a retention setting nothing is compacted", () => {
   expect(asked({}, { steps: 100, stepMs: 10_000_000 })).toEqual([]);
 });
 
-test("revisions within the period are never compacted, however irregularly time passes", () => {
+test("revisions within the period are never compacted, however irregularly time passes", async () => {
   const gaps = fc.array(fc.tuple(fc.integer({ min: 1, max: 2_000 }), fc.boolean()), { maxLength: 200 });
-  fc.assert(
+  await fc.assert(
     fc.property(gaps, fc.integer({ min: 1, max: 5_000 }), (steps, periodMs) => {
       const compaction = new AutoCompaction(configOf({ autoCompactionPeriodMs: periodMs }), 0);
       const made: { atMs: number; revision: number }[] = [];

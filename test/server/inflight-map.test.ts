@@ -1,13 +1,13 @@
 /*
  * The map of requests in progress behaves like a Map, also while it moves its entries.
  */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { InflightMap } from "../../core/index.ts";
 
-test("an InflightMap has the entries of a Map, in the same order", () => {
+test("an InflightMap has the entries of a Map, in the same order", async () => {
   const operation = fc.record({ key: fc.nat(200), deletes: fc.boolean() });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(operation, { minLength: 3_000, maxLength: 4_000 }), (operations) => {
       const [map, model] = [new InflightMap<number, number>(), new Map<number, number>()];
       for (const [value, { key, deletes }] of operations.entries()) {

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { LargeMap } from "../../core/large-map.ts";
 import { forAll } from "../kit/for-all.ts";

@@ -2,7 +2,7 @@
  * Members that are restored from a snapshot with memory. The cluster is deterministic, so a second one that stops after the
  * same first steps supplies the snapshot.
  */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { TestCluster, type TestMember } from "../kit/cluster.ts";
 import { accepted, pairs, putOf, rangeOf, txnOf } from "../kit/requests.ts";
@@ -107,11 +107,11 @@ const actions = {
   wait: (cluster) => cluster.pass(2_500),
 } satisfies { [name: string]: (cluster: TestCluster, each: TestMember) => unknown };
 
-test("a rollback at a random moment breaks no assertion, and no member stops without one", () => {
+test("a rollback at a random moment breaks no assertion, and no member stops without one", async () => {
   const position = fc.integer({ min: 1, max: 3 });
   const names = Object.keys(actions) as (keyof typeof actions)[];
   const steps = fc.array(fc.tuple(fc.constantFrom(...names), position), { maxLength: 14, size: "max" });
-  fc.assert(
+  await fc.assert(
     fc.property(steps, steps, position, steps, (before, between, restored, after) => {
       const run = (cluster: TestCluster, list: typeof before): void => {
         for (const [name, at] of list) actions[name](cluster, cluster.member(at));

@@ -1,7 +1,7 @@
 /*
  * Several inputs in one step: their outputs leave together, and the answers are the same as with single steps.
  */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { leaseIdOf, noIndex, termOf } from "../../core/ids.ts";
 import type { Reply, Request } from "../../core/request.ts";
@@ -97,7 +97,7 @@ test("a leader that learns of its successor does not renew a lease requested in 
   expect(sent.filter(({ type }) => type === "leaseRenewReply")).toMatchObject([{ ttlSeconds: undefined }]);
 });
 
-test("any split of requests into steps gives the same answers to writes and the same state on every member", () => {
+test("any split of requests into steps gives the same answers to writes and the same state on every member", async () => {
   const requests = fc.array(fc.oneof(puts, deleteRanges, txns(1), ranges), { minLength: 1, maxLength: 30 });
   const isRead = (request: Request): boolean =>
     request.type === "range" || (request.type === "txn" && isReadOnlyTxn(request));
@@ -121,7 +121,7 @@ test("any split of requests into steps gives the same answers to writes and the 
     const replies = ids.map((id, position) => (isRead(all[position] as Request) ? undefined : cluster.reply(at, id)));
     return { replies, hash: hashes[0] };
   };
-  fc.assert(
+  await fc.assert(
     fc.property(requests, fc.array(fc.integer({ min: 1, max: 12 }), { minLength: 1, maxLength: 5 }), (all, sizes) => {
       expect(run(all, sizes)).toEqual(run(all, [1]));
     }),

@@ -3,7 +3,7 @@
  * must neither stop nor change its state. One exception is tested elsewhere: a leader or candidate of a cluster that
  * the member does not know yet (raft.ts, isForMe).
  */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { memberIdOf, type Term, termOf } from "../../core/ids.ts";
 import type { PeerMessage } from "../../core/peer/message.ts";
@@ -58,8 +58,8 @@ function expectUnmoved(made: TestCluster, before: readonly unknown[]): void {
 const oneOf = (kinds: readonly Kind[]): fc.Arbitrary<PeerMessage> =>
   fc.oneof(...kinds.map((type) => arbitraries[type] as fc.Arbitrary<PeerMessage>));
 
-test("messages of unknown members are ignored, whatever their type and term", () => {
-  fc.assert(
+test("messages of unknown members are ignored, whatever their type and term", async () => {
+  await fc.assert(
     fc.property(fc.array(oneOf(unheard), { minLength: 1, maxLength: 30 }), fc.nat(2), (messages, to) => {
       const made = cluster();
       const before = stateOf(made);
@@ -73,8 +73,8 @@ test("messages of unknown members are ignored, whatever their type and term", ()
   );
 });
 
-test("messages addressed to another member are dropped, even from a known member", () => {
-  fc.assert(
+test("messages addressed to another member are dropped, even from a known member", async () => {
+  await fc.assert(
     fc.property(
       fc.array(oneOf(unheard.filter((type) => !/^lease/.test(type))), { minLength: 1, maxLength: 30 }),
       (messages) => {
@@ -89,8 +89,8 @@ test("messages addressed to another member are dropped, even from a known member
   );
 });
 
-test("messages of a past term change nothing, from any sender", () => {
-  fc.assert(
+test("messages of a past term change nothing, from any sender", async () => {
+  await fc.assert(
     fc.property(fc.array(oneOf(ofTerms), { minLength: 1, maxLength: 30 }), fc.nat(2), (messages, to) => {
       const made = cluster();
       // A second election, so that there is a past term.

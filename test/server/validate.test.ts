@@ -108,8 +108,8 @@ describe("the duplicate-key rule", () => {
     legal(txnOf({ success: [putOf("q")], failure: [deleteOf("q")] }));
   });
 
-  test("a key that changes twice in one revision is put and then deleted, unless a delete has no upper end", () => {
-    fc.assert(
+  test("a key that changes twice in one revision is put and then deleted, unless a delete has no upper end", async () => {
+    await fc.assert(
       fc.property(txns(2), (request) => {
         const found = refusalOf(request);
         if (found !== undefined) return;

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { bytesOfText, textOfBytes } from "../../core/bytes/bytes.ts";
 import { SimBackend } from "../../sim/backend/backend.ts";
@@ -61,8 +61,8 @@ function contents(reader: Pick<SimBackend, "scan">): [string, string][] {
   return found;
 }
 
-test("the backend equals a simple model that keeps complete copies, after any steps", () => {
-  fc.assert(
+test("the backend equals a simple model that keeps complete copies, after any steps", async () => {
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
       const backend = new SimBackend();
       let current = new Map<string, string>();

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { describeMessage } from "../../core/peer/describe.ts";
 import type { PeerMessage } from "../../core/peer/message.ts";
@@ -19,10 +19,10 @@ const textOf = (message: PeerMessage): string => fc.stringify(message).replaceAl
 
 describe("every field of a peer message changes the digest of a run", () => {
   for (const [type, arbitrary] of Object.entries(arbitraries)) {
-    test(type, () => {
+    test(type, async () => {
       const messages = arbitrary as fc.Arbitrary<PeerMessage>;
       const seen = new Set<string>();
-      fc.assert(
+      await fc.assert(
         fc.property(messages, messages, (message, other) => {
           for (const [field, value] of Object.entries(other)) {
             if (notHashed.includes(field)) continue;
@@ -34,22 +34,22 @@ describe("every field of a peer message changes the digest of a run", () => {
         }),
         { numRuns: 100 },
       );
-      const fields = fc.sample(messages, 1).flatMap((message) => Object.keys(message));
+      const fields = (await fc.sample(messages, { numRuns: 1 })).flatMap((message) => Object.keys(message));
       expect([...seen].sort()).toEqual(fields.filter((field) => !notHashed.includes(field)).sort());
     });
   }
 
-  test("messages of different kinds differ, even with equal fields", () => {
-    const digests = Object.values(arbitraries).map((arbitrary) =>
-      digestOf({ ...fc.sample(arbitrary as fc.Arbitrary<PeerMessage>, { numRuns: 1, seed: 1 })[0] } as PeerMessage),
-    );
+  test("messages of different kinds differ, even with equal fields", async () => {
+    const oneOfEach = fc.tuple(...Object.values(arbitraries).map((it) => it as fc.Arbitrary<PeerMessage>));
+    const digests = (await fc.sample(oneOfEach, { numRuns: 1, seed: 1 })).flat().map((it) => digestOf({ ...it }));
+    expect(digests).toHaveLength(Object.keys(arbitraries).length);
     expect(new Set(digests).size).toBe(digests.length);
   });
 });
 
-test("every kind of message has a printed form that names it", () => {
+test("every kind of message has a printed form that names it", async () => {
   for (const [type, arbitrary] of Object.entries(arbitraries)) {
-    const [message] = fc.sample(arbitrary as fc.Arbitrary<PeerMessage>, 1);
+    const [message] = await fc.sample(arbitrary as fc.Arbitrary<PeerMessage>, { numRuns: 1 });
     expect(describeMessage(message as PeerMessage)).toContain(`→${(message?.to ?? 0n).toString(16)} ${type}`);
   }
 });

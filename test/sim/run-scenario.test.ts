@@ -2,7 +2,7 @@
  * Scenarios that run from a test, and what their results say about written faults.
  */
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { faultPlan, toHold } from "../../check.ts";
 import { linesOfResets } from "../../reports/explain/account-text.ts";
@@ -19,6 +19,7 @@ import type { PlannedFault } from "../../scenarios/plan/faults.ts";
 import { planOf, runPlan } from "../../sim/cluster/runner.ts";
 import { markGenerated } from "../../sim/program/properties/generated.ts";
 import { type RunScenarioOptions, runScenario, simulate } from "../../sim.ts";
+import { runProperty } from "../kit/run-property.ts";
 
 expect.extend({ toHold });
 
@@ -268,7 +269,7 @@ const plans = faultPlan({ kinds: ["crashes", "partitions", "staleSnapshots"], cl
 
 test("generated stale snapshots are restored, and the store holds", async () => {
   const restored: string[] = [];
-  for (const generated of fc.sample(plans, { seed: 1, numRuns: 5 })) {
+  for (const generated of await fc.sample(plans, { seed: 1, numRuns: 5 })) {
     const runs = await runScenario(scenario(light), { faults: generated });
     expect(runs).toHold();
     restored.push(...runs.flatMap(({ history }) => hitBy(history, "restoreDisk")));
@@ -276,9 +277,9 @@ test("generated stale snapshots are restored, and the store holds", async () => 
   expect(restored).not.toEqual([]);
 });
 
-test("a stale snapshot shrinks as a whole", () => {
+test("a stale snapshot shrinks as a whole", async () => {
   const property = fc.property(plans, (plan) => plan.every(({ fault }) => fault.fault !== "restoreDisk"));
-  expect(fc.check(property, { seed: 1 }).counterexample).toMatchObject([
+  expect((await runProperty(property, { seed: 1 })).counterexample).toMatchObject([
     [at(0).copyDisk("n1", "copy-1"), at(1).restoreDisk("copy-1"), { fault: { fault: "restart", target: "n1" } }],
   ]);
   expect(() => faultPlan({ kinds: ["staleSnapshots"], members: 2 })).toThrow("give 3 or more");

@@ -171,8 +171,8 @@ test.each([
   ["seedrandom", 'import seedrandom from "seedrandom";', 'seedrandom("a")()'],
   [
     "faultline/check",
-    'import { faultPlan } from "faultline/check"; import fc from "fast-check";',
-    "fc.sample(faultPlan(), { seed: 1 }).length",
+    'import { faultPlan } from "faultline/check"; import * as fc from "fast-check";',
+    "fc.array(faultPlan()).canShrinkWithoutContext([])",
   ],
 ])("a scenario may import %s, but still may not call Math.random", async (_, imports, value) => {
   const { folder, file } = projectWith("");

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { Schedule } from "../../sim/cluster/schedule.ts";
 
@@ -7,8 +7,8 @@ const step = fc.oneof(
   fc.constant(undefined),
 );
 
-test("events are taken by time, then order class, then insertion, as from a sorted list", () => {
-  fc.assert(
+test("events are taken by time, then order class, then insertion, as from a sorted list", async () => {
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 200 }), (steps) => {
       const schedule = new Schedule();
       const slow: { timeUs: number; order: number; number: number }[] = [];

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { ByteSlab } from "../../core/bytes/byte-slab.ts";
 import { UntrustedReader } from "../../core/bytes/untrusted-reader.ts";
@@ -17,9 +17,9 @@ const hardState: fc.Arbitrary<HardState> = fc.record({
   isRecovering: fc.boolean(),
 });
 
-test("a write is read as it was written, with and without its hard state", () => {
+test("a write is read as it was written, with and without its hard state", async () => {
   const cases = fc.tuple(fc.option(hardState, { nil: undefined }), fc.nat(3), fc.nat(40));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(cases, { minLength: 1, maxLength: 8 }), (writes) => {
       const head = new WriteHead();
       for (const [state, count, first] of writes) {
@@ -44,12 +44,12 @@ test("a write is read as it was written, with and without its hard state", () =>
   );
 });
 
-test("a hard state that can be skipped can also be read, for any bytes", () => {
+test("a hard state that can be skipped can also be read, for any bytes", async () => {
   const few = fc.nat(9);
   const rest = fc.array(fc.oneof(few, few, fc.nat(255)), { maxLength: 60 });
   const bytes = fc.tuple(few, few, few, rest).map(([a, b, flags, more]) => Uint8Array.of(1, a, b, flags, ...more));
   let passed = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(bytes, (content) => {
       const reader = new UntrustedReader(content);
       const head = new WriteHead();

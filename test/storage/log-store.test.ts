@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { indexOf, memberIdOf } from "../../core/ids.ts";
 import type { LogOperation } from "../../core/output.ts";
@@ -197,8 +197,8 @@ describe("log store", () => {
     { weight: 2, arbitrary: fc.record({ type: fc.constant("restart" as const) }) },
   );
 
-  it("any sequence of writes, compactions, resets and restarts gives the same log as a plain list", () => {
-    fc.assert(
+  it("any sequence of writes, compactions, resets and restarts gives the same log as a plain list", async () => {
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 40 }), fc.boolean(), fc.boolean(), (steps, preallocate, tells) => {
         let { store, disk } = newLog(preallocate);
         const model = new ModelLog();

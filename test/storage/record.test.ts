@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import {
   headerBytes,
@@ -32,8 +32,8 @@ function placed(content: Uint8Array, given: Seal): { bytes: Uint8Array; sum: num
 }
 
 describe("record", () => {
-  it("is read as it was written", () => {
-    fc.assert(
+  it("is read as it was written", async () => {
+    await fc.assert(
       fc.property(payload, seal, (content, given) => {
         const { bytes, sum, end } = placed(content, given);
         const found = recordAt(bytes, given.place, given.owner);
@@ -46,8 +46,8 @@ describe("record", () => {
     );
   });
 
-  it("is no record at another offset, in another segment, or in the log of another owner", () => {
-    fc.assert(
+  it("is no record at another offset, in another segment, or in the log of another owner", async () => {
+    await fc.assert(
       fc.property(payload, seal, fc.integer({ min: 1, max: 500 }), uint32, (content, given, moved, owner) => {
         const { bytes } = placed(content, given);
         const { sequence, offset } = given.place;
@@ -61,8 +61,8 @@ describe("record", () => {
     );
   });
 
-  it("with any changed byte is invalid, and is not mistaken for an incomplete write", () => {
-    fc.assert(
+  it("with any changed byte is invalid, and is not mistaken for an incomplete write", async () => {
+    await fc.assert(
       fc.property(payload, seal, fc.nat(), fc.integer({ min: 0, max: 7 }), (content, given, which, bit) => {
         const { bytes, end } = placed(content, given);
         const changed = given.place.offset + (which % (end - given.place.offset));
@@ -74,8 +74,8 @@ describe("record", () => {
     );
   });
 
-  it("is reported as torn when it is cut anywhere or lacks a sector", () => {
-    fc.assert(
+  it("is reported as torn when it is cut anywhere or lacks a sector", async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ minLength: 600, maxLength: 2_000 }), seal, fc.nat(), (content, given, which) => {
         const { bytes, end } = placed(
           content.map((byte) => byte || 1),

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { clusterIdOf, memberIdOf } from "../../core/ids.ts";
 import type { LogOperation } from "../../core/output.ts";
@@ -273,8 +273,8 @@ describe("recovery from a crash", () => {
     zeros: fc.boolean(),
   });
 
-  it("after any crash the log has all synced entries and none that were not written", () => {
-    fc.assert(
+  it("after any crash the log has all synced entries and none that were not written", async () => {
+    await fc.assert(
       fc.property(fc.array(incarnation, { maxLength: 5 }), (incarnations) => {
         let log = new RecordedLog();
         let disk = new MemoryDisk(false);

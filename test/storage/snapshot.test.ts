@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { bytesOfText, textOfBytes } from "../../core/bytes/bytes.ts";
 import { indexOf, memberIdOf, termOf } from "../../core/ids.ts";
@@ -339,13 +339,13 @@ describe("receiving a snapshot", () => {
     expect(() => inbox.finish()).toThrow("an incomplete snapshot would be installed");
   });
 
-  it("under loss, repetition and reordering the content arrives completely, or the transfer ends", () => {
+  it("under loss, repetition and reordering the content arrives completely, or the transfer ends", async () => {
     const value = fc.tuple(
       fc.constantFrom(...buckets),
       fc.string({ unit: "binary-ascii", minLength: 1, maxLength: 6 }),
       fc.string({ unit: "binary-ascii", maxLength: 90 }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.array(value, { maxLength: 60 }),
         fc.array(fc.nat(9), { minLength: 1, maxLength: 40 }),

@@ -25,11 +25,11 @@ const rules: { readonly [folder: string]: FolderRule } = {
       /^piscina$/,
       /^koffi$/,
       /^fzstd$/,
-      /^tar\/(?:header|pax)$/,
+      /^tar\/core$/,
       /^iced-x86$/,
       /^gecko-profiler-demangle\//,
       /^esbuild$/,
-      /^(?:(?:es|cjs)-module-lexer|resolve-pkg-maps)$/,
+      /^(?:es-module-lexer\/minimal|cjs-module-lexer|resolve-pkg-maps)$/,
       /^@sinonjs\/fake-timers$/,
       /^@bufbuild\/protobuf\/wire$/,
     ],
@@ -47,7 +47,7 @@ const rules: { readonly [folder: string]: FolderRule } = {
       /^lmdb$/,
       /^pino$/,
       /^selfsigned$/,
-      /^prom-client$/,
+      /^@prometheus-io\/client$/,
       /^ws$/,
       /^zx(\/core)?$/,
       /^yaml$/,
@@ -57,7 +57,7 @@ const rules: { readonly [folder: string]: FolderRule } = {
   reports: {
     may: ["scenarios"],
     cliMay: ["core"],
-    packages: [node, /^commander$/, /^esbuild$/, /^(?:es-module-lexer|get-tsconfig)$/, /^uplot$/],
+    packages: [node, /^commander$/, /^esbuild$/, /^(?:es-module-lexer\/minimal|get-tsconfig)$/, /^uplot$/],
   },
 };
 /** The folders and entry points that implement the command line, or write the files of its runs. */

@@ -1,7 +1,7 @@
 /*
  * The hub with the store of a member: what watches that are behind receive, and how much is read for them.
  */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { textOfBytes } from "../../core/bytes/bytes.ts";
 import { defaultMemberConfig } from "../../core/config.ts";
@@ -107,7 +107,7 @@ test("a watch that is only slightly behind waits for one round of those that are
   expect(hub.counts).toMatchObject({ events: 1, behind: 10 });
 });
 
-test("every watch receives its changes once and in order, despite compactions and clients that do not read", () => {
+test("every watch receives its changes once and in order, despite compactions and clients that do not read", async () => {
   const ranges: readonly (readonly [string, string | undefined])[] = [
     ...([["a", undefined], ["b", "c"], everything, ["a", "d"], ["w", "x"]] as const),
   ];
@@ -154,7 +154,7 @@ test("every watch receives its changes once and in order, despite compactions an
     isOver: boolean;
   }
   let events = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { minLength: 20, maxLength: 80 }), limits, fc.boolean(), (steps, limit, isWide) => {
       const member = new TestMachine({ compactionEntriesPerTickMax: 1 });
       const history: { readonly key: string; readonly main: number; readonly type: string }[] = [];

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { textOfBytes } from "../../core/bytes/bytes.ts";
 import { revisionOf, streamIdOf } from "../../core/ids.ts";
@@ -47,13 +47,13 @@ describe("any sequence of creates, cancels, writes, slow reading, compactions an
     canceled: boolean;
   }
 
-  it("gives every watch exactly its filtered history, in order and in complete revisions, and correct progress notices", () => {
+  it("gives every watch exactly its filtered history, in order and in complete revisions, and correct progress notices", async () => {
     const limits = fc.record({
       watchRepliesMax: fc.integer({ min: 1, max: 6 }),
       watchRevisionsPerReplyMax: fc.integer({ min: 1, max: 4 }),
       watchersPerCatchUpMax: fc.integer({ min: 1, max: 3 }),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 60 }), limits, fc.nat(7), (steps, limit, keysOfPartMax) => {
         const { store, hub, replies, write, tick } = stageOf(limit);
         store.keysOfPartMax = keysOfPartMax;

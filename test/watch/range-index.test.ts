@@ -1,10 +1,10 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { type Ranged, RangeIndex } from "../../core/watch/range-index.ts";
 import { covers } from "../../core/watch/watcher.ts";
 
 describe("the range index", () => {
-  it("finds exactly the members whose range covers the key, after any additions and removals", () => {
+  it("finds exactly the members whose range covers the key, after any additions and removals", async () => {
     const letters = ["\0", "a", "b", "c", "d", "\u00ff"];
     const keys = ["", ...letters, ...letters.flatMap((first) => letters.map((second) => first + second))];
     const key = fc.constantFrom(...keys);
@@ -23,7 +23,7 @@ describe("the range index", () => {
       for (const group of found) expect(group).toEqual([...group].sort((x, y) => x.serial - y.serial));
       return found.flat().sort((x, y) => x.serial - y.serial);
     };
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 40 }), (steps) => {
         const index = new RangeIndex<Ranged>();
         let members: Ranged[] = [];

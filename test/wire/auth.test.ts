@@ -2,7 +2,7 @@
  * The Auth service in etcd's encoding.
  */
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import {
   type AuthAnswer,
@@ -58,8 +58,8 @@ const answers: fc.Arbitrary<AuthAnswer> = fc.oneof(
   typed(of("roleGet"), fc.record({ permissions: fc.array(permission, { maxLength: 3 }) })),
 );
 
-test("a request is unchanged after encoding and decoding", () => {
-  fc.assert(
+test("a request is unchanged after encoding and decoding", async () => {
+  await fc.assert(
     fc.property(requests, (request) => {
       const call = unaryCalls[request.type];
       expect(call.path).toMatch(/^\/etcdserverpb\.Auth\/[A-Za-z]+$/);
@@ -68,8 +68,8 @@ test("a request is unchanged after encoding and decoding", () => {
   );
 });
 
-test("an answer and its header are unchanged after encoding and decoding", () => {
-  fc.assert(
+test("an answer and its header are unchanged after encoding and decoding", async () => {
+  await fc.assert(
     fc.property(answers, (answer) => {
       const call = unaryCalls[answer.type];
       expect(call.decodeAnswer(call.encodeAnswer(header, answer, facts))).toEqual({ header, answer });

@@ -3,7 +3,7 @@
  * messages to it.
  */
 import { fromBinary, toBinary } from "@bufbuild/protobuf";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import {
   type Answer,
@@ -53,8 +53,8 @@ const keyValue: fc.Arbitrary<KeyValue> = fc.record({
 });
 
 describe("hand-written answers equal those of the generated code byte for byte", () => {
-  test("put", () => {
-    fc.assert(
+  test("put", async () => {
+    await fc.assert(
       fc.property(header, fc.option(keyValue, { nil: undefined }), (head, prevKv) => {
         const answer = { type: "put" as const, prevKv };
         const expected = toBinary(rpc.PutResponseSchema, putAnswerToWire(answer, headerToWire(head)));
@@ -64,8 +64,8 @@ describe("hand-written answers equal those of the generated code byte for byte",
     );
   });
 
-  test("range", () => {
-    fc.assert(
+  test("range", async () => {
+    await fc.assert(
       fc.property(header, fc.array(keyValue, { maxLength: 4 }), fc.boolean(), count, (head, keyValues, more, total) => {
         const answer = { type: "range" as const, keyValues, more, count: total };
         const expected = toBinary(rpc.RangeResponseSchema, rangeAnswerToWire(answer, headerToWire(head)));
@@ -118,8 +118,8 @@ function generated<Shape>(read: () => Shape): Shape | "refused" {
 }
 
 describe("hand-written decoding gives the same request as the generated code, or leaves it to that code", () => {
-  test("put", () => {
-    fc.assert(
+  test("put", async () => {
+    await fc.assert(
       fc.property(message, (input) => {
         const fast = decodePut(input);
         if (fast === undefined) return;
@@ -129,8 +129,8 @@ describe("hand-written decoding gives the same request as the generated code, or
     );
   });
 
-  test("range", () => {
-    fc.assert(
+  test("range", async () => {
+    await fc.assert(
       fc.property(message, (input) => {
         const fast = decodeRange(input);
         if (fast === undefined) return;
@@ -164,8 +164,8 @@ describe("large answers that are encoded in slices equal those of the generated 
   });
   const few = { numRuns: 30 };
 
-  test("range", () => {
-    fc.assert(
+  test("range", async () => {
+    await fc.assert(
       fc.property(header, large, (head, answer) => {
         const work = encodeKvSliced(head, answer);
         expect(work?.next().done).toBe(false);
@@ -176,8 +176,8 @@ describe("large answers that are encoded in slices equal those of the generated 
     );
   });
 
-  test("transaction", () => {
-    fc.assert(
+  test("transaction", async () => {
+    await fc.assert(
       fc.property(header, fc.array(large, { minLength: 1, maxLength: 3 }), fc.boolean(), (head, ranges, succeeded) => {
         const responses = ranges.map((answer) => ({ revision: head.revision, answer }));
         const answer = { type: "txn" as const, succeeded, responses };
@@ -189,9 +189,9 @@ describe("large answers that are encoded in slices equal those of the generated 
     );
   });
 
-  test("delete, transaction that writes, and keys of a lease", () => {
+  test("delete, transaction that writes, and keys of a lease", async () => {
     const facts = { version: "", storageVersion: "", quotaBytes: 0 };
-    fc.assert(
+    await fc.assert(
       fc.property(header, large, (head, { keyValues }) => {
         const deleted = { type: "deleteRange", deleted: keyValues.length, prevKvs: keyValues } as const;
         const put = { type: "put", prevKv: keyValues[0] } as const;
@@ -213,8 +213,8 @@ describe("large answers that are encoded in slices equal those of the generated 
     );
   });
 
-  test("watch events", () => {
-    fc.assert(
+  test("watch events", async () => {
+    await fc.assert(
       fc.property(header, large, fc.boolean(), (head, { keyValues }, fragment) => {
         const reply: WatchReply = {
           ...{ type: "watch", header: head, watchId: watchIdOf(7n), created: false, canceled: false },

@@ -2,7 +2,7 @@
  * Requests and answers are unchanged after encoding and decoding in etcd's format. Exceptions are separate tests.
  */
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import {
   type Answer,
@@ -300,8 +300,8 @@ const callOf = (kind: StreamRequest["type"] | StreamReply["type"]) =>
 const runs = { numRuns: 300 };
 
 describe("round trips", () => {
-  test("a request is unchanged after encoding and decoding", () => {
-    fc.assert(
+  test("a request is unchanged after encoding and decoding", async () => {
+    await fc.assert(
       fc.property(request, (sent) => {
         const call = unaryCalls[sent.type];
         expect(call.decodeRequest(call.encodeRequest(sent))).toEqual(sent);
@@ -315,8 +315,8 @@ describe("round trips", () => {
     expect(unaryCalls.moveLeader.encodeAnswer(sent, { type: "moveLeader" }, facts)).toHaveLength(0);
   });
 
-  test("an answer and its header are unchanged after encoding and decoding", () => {
-    fc.assert(
+  test("an answer and its header are unchanged after encoding and decoding", async () => {
+    await fc.assert(
       fc.property(header, answer, (sentHeader, sent) => {
         const call = unaryCalls[sent.type];
         expect(call.decodeAnswer(call.encodeAnswer(sentHeader, sent, facts))).toEqual({
@@ -328,8 +328,8 @@ describe("round trips", () => {
     );
   });
 
-  test("stream messages are unchanged after encoding and decoding", () => {
-    fc.assert(
+  test("stream messages are unchanged after encoding and decoding", async () => {
+    await fc.assert(
       fc.property(streamRequest, streamReply, (sent, back) => {
         const toMember = callOf(sent.type);
         expect(toMember.decodeRequest(toMember.encodeRequest(sent))).toEqual(sent);

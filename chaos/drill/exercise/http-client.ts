@@ -59,10 +59,12 @@ export class HttpClient {
     const { hostname, port } = new URL(this.#url);
     const socket = createConnection({ host: hostname.replace(/[[\]]/g, ""), port: Number(port), noDelay: true });
     const hasEnded = watchForEnd(socket);
+    // @types/node lacks this form of the argument.
+    const pair = { readable: socket, writable: socket } as unknown as Duplex;
     const session = connect(this.#url, {
       settings: { initialWindowSize: first },
       // Node would read a plain socket in native code, where no listener sees the bytes.
-      createConnection: () => Duplex.from({ readable: socket, writable: socket }),
+      createConnection: () => Duplex.from(pair),
     });
     // The stream reports the errors of its session too.
     session.on("error", () => undefined);
@@ -125,7 +127,7 @@ function watchForEnd(socket: Socket): () => boolean {
     },
     { hasPreface: false },
   );
-  socket.on("data", (bytes) => {
+  socket.on("data", (bytes: Buffer) => {
     try {
       reader.read(bytes);
     } catch (cause) {

@@ -1,9 +1,9 @@
 /*
  * All metrics of a member, with etcd's names. Most are read from the member for each scrape; durations are recorded
- * here. prom-client measures the process.
+ * here. @prometheus-io/client measures the process.
  */
 import { existsSync, readdirSync, readFileSync } from "node:fs";
-import { collectDefaultMetrics, Registry } from "prom-client";
+import { collectDefaultMetrics, Registry } from "@prometheus-io/client";
 import type { MemberId } from "../../../core/index.ts";
 import { type Probe, probeChecks } from "../calls/health.ts";
 import { descriptorLimit, systemLimit } from "../ports/file-descriptors.ts";

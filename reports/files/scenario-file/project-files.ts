@@ -61,9 +61,10 @@ export const asProjectBuilds = (entry: string, project: ProjectBuild, keepsModul
 
 /** Returns undefined if it must stay an ES module: it has `import.meta`, or awaits at its top level. */
 async function commonJsOf(code: string, path: string, options: Tsconfig["options"], { esbuild }: PluginBuild) {
-  const { init, parse } = await import("es-module-lexer");
-  await init;
-  const [requests, , , isModule] = parse(code);
+  const { parse } = await import("es-module-lexer/minimal");
+  const [requests, exported] = parse(code);
+  // The lexer does not report an empty list of exports, which esbuild writes on a line of its own.
+  const isModule = exported.length > 0 || requests.some(({ d }) => d < 0) || /^export \{\s*\};$/m.test(code);
   if (!isModule) return code;
   if (requests.some(({ d }) => d === -2)) return undefined;
   const order = { sourcefile: path, format: "cjs", sourcemap: "inline" } as const;

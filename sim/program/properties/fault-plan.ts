@@ -3,7 +3,7 @@
  * target from a random stream of its own, so moving or removing one fault does not change the others.
  */
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { memberNames } from "../../../scenarios/generate/generate-plan.ts";
 import { staleSnapshotsProblem } from "../../../scenarios/generate/kind-classes.ts";
 import { type FaultMenu, faultNameShape } from "../../../scenarios/plan/fault-names.ts";

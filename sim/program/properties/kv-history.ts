@@ -2,7 +2,7 @@
  * A fast-check arbitrary for linearizable histories. The reference model executes requests one after the other, and each
  * call and return is then moved away from that moment. So every history is correct, also after shrinking.
  */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { assert } from "../../../core/index.ts";
 import { foreignMeta } from "../../../scenarios/check/formats/foreign.ts";
 import type { CallEvent, HistoryEvent, KvOperation, ReturnEvent } from "../../../scenarios/history/history.ts";

@@ -2,7 +2,7 @@
  * A fast-check arbitrary for key-value requests. Keys, values and revisions come from small sets, so that requests
  * often affect each other.
  */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import type { CompareOperation, KvOperation } from "../../../scenarios/history/history.ts";
 import { listOf, name, objectOf, requireShape } from "../../../scenarios/shape.ts";
 import { type PortableArbitrary, portable } from "./portable-arbitrary.ts";

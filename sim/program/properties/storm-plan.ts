@@ -3,7 +3,7 @@
  * so removing one move changes only the times of the others.
  */
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { memberNames } from "../../../scenarios/generate/generate-plan.ts";
 import { type MoveName, moveOf, moveShares } from "../../../scenarios/generate/storm.ts";
 import { kindsMadeBy } from "../../../scenarios/plan/counted-faults.ts";

@@ -1,5 +1,5 @@
 import { once } from "node:events";
-import { createServer } from "node:http2";
+import { createServer, type ServerHttp2Stream } from "node:http2";
 import type { AddressInfo } from "node:net";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from "vitest";
 import { EtcdClient, type WatchStream } from "../../../chaos/client/client.ts";
@@ -21,7 +21,7 @@ test("the client pings no more often than a server allows, whatever interval is 
   let pings = 0;
   const server = createServer().listen(0, "127.0.0.1");
   server.on("session", (session) => session.on("ping", () => pings++));
-  server.on("stream", (stream, headers) => {
+  server.on("stream", (stream: ServerHttp2Stream, headers) => {
     // The client cancels its watch at the end.
     stream.on("error", () => undefined);
     if (headers[":path"] !== streamCalls.watch.path) stream.respond({ "grpc-status": "12" }, { endStream: true });

@@ -3,7 +3,7 @@
  */
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
-import { createSecureServer, type Http2Session } from "node:http2";
+import { createSecureServer, type Http2Session, type ServerHttp2Stream } from "node:http2";
 import { type AddressInfo, connect, createServer, type Socket } from "node:net";
 import { setTimeout as pause } from "node:timers/promises";
 import { credentials } from "@grpc/grpc-js";
@@ -26,7 +26,7 @@ async function connectedClient() {
   const server = createSecureServer({ cert: readFileSync(certFile), key: readFileSync(keyFile) });
   const seen = { sockets: [] as Socket[], sessions: [] as Http2Session[], lastSession: -1, isPaused: false };
   server.on("session", (session) => seen.sessions.push(session));
-  server.on("stream", (stream, { ":path": path }) => {
+  server.on("stream", (stream: ServerHttp2Stream, { ":path": path }) => {
     // The client cancels calls.
     stream.on("error", () => undefined);
     if (path === neverAnswered) return;

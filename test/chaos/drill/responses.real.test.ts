@@ -20,7 +20,7 @@ async function connected<Client extends EtcdClient>(clientOf: (endpoint: string)
   const server = createServer().listen(0, "127.0.0.1");
   await once(server, "listening");
   // Clients cancel streams and close connections.
-  server.on("stream", (stream) => stream.on("error", () => undefined));
+  server.on("stream", (stream: ServerHttp2Stream) => stream.on("error", () => undefined));
   const client = clientOf(`127.0.0.1:${(server.address() as AddressInfo).port}`);
   onTestFinished(() => {
     client.close();
@@ -74,7 +74,7 @@ test.each(
   ]),
 )("a response that is no protobuf fails its $kind of the $client, and is a violation", async ({ call, clientOf }) => {
   const { server, client, members } = await connected<EtcdClient>(clientOf);
-  server.on("stream", (stream) => {
+  server.on("stream", (stream: ServerHttp2Stream) => {
     stream.respond({ ":status": 200, "content-type": "application/grpc" }, { waitForTrailers: true });
     stream.once("wantTrailers", () => stream.sendTrailers({ "grpc-status": "0" }));
     stream.end(Uint8Array.of(0, 0, 0, 0, 1, 0x47));
@@ -85,7 +85,7 @@ test.each(
 
 test("a frame that is no gRPC message is a violation", async () => {
   const { server, client, members } = await connected(leanClientOf);
-  server.on("stream", (stream) => {
+  server.on("stream", (stream: ServerHttp2Stream) => {
     stream.respond({ ":status": 200 });
     stream.write(Uint8Array.of(9, 0, 0, 0, 1, 0));
   });

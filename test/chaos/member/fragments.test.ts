@@ -2,7 +2,7 @@
  * The fragments of a watch response contain every event once and in order. Each is below the limit unless it has a
  * single event. Only watches that allow it are split.
  */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { Fragments } from "../../../chaos/member/calls/fragments.ts";
 import {

@@ -1,7 +1,7 @@
 /*
  * JSON in request bodies: every split of the bytes gives the same values, and 64-bit numbers keep all digits.
  */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { refuseRepeats } from "../../../chaos/member/http/json/repeats.ts";
 import { JsonValues, parseValue, quoteLongNumbers } from "../../../chaos/member/http/json/values.ts";

@@ -1,7 +1,7 @@
 /*
  * Certificate revocation lists: what is read from valid ones, and that damaged ones are refused.
  */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { readRevocationList, serialText } from "../../../chaos/member/ports/revocation-list.ts";
 import { forAll } from "../../kit/for-all.ts";

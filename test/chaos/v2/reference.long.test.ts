@@ -2,7 +2,7 @@
  * Sends the same requests of API v2 to a member and to a stock etcd, and compares the answers byte for byte.
  */
 import { spawnSync } from "node:child_process";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
 import { type RealCluster, startCluster } from "../../kit/real-members.ts";
 import { stockEtcd, whyNoStockEtcd } from "../stock-etcd.ts";
@@ -88,7 +88,7 @@ describe.skipIf(whyNoStockEtcd !== undefined)(`API v2 and a stock etcd ${whyNoSt
   test("generated requests have the same answers, and a watch reports the same changes", async () => {
     const watches = clusters.map((cluster) => send(urlOf(cluster), "GET /keys/g?wait=true&recursive=true&stream=true"));
     const changes = (await Promise.all(watches)).map((response) => changesUntil(response, "/g/end"));
-    await expectSameAnswers([...fc.sample(generatedRequest, { seed: 1, numRuns: 300 }), "PUT /keys/g/end"]);
+    await expectSameAnswers([...(await fc.sample(generatedRequest, { seed: 1, numRuns: 300 })), "PUT /keys/g/end"]);
     const [ours, theirs] = await Promise.all(changes);
     expect(ours?.length).toBeGreaterThan(20);
     expect(ours).toEqual(theirs);

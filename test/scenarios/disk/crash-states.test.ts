@@ -4,7 +4,7 @@
  */
 
 import assert from "node:assert";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { crashStatesOf } from "../../../scenarios/disk/crash-states.ts";
 import { PageTable } from "../../../scenarios/disk/page-table.ts";

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import type { FileContent } from "../../../scenarios/disk/file-content.ts";
 import { type FileNode, FileTree } from "../../../scenarios/disk/file-tree.ts";
@@ -83,9 +83,9 @@ const change = fc.oneof(
   fc.constant("sync" as const),
 );
 
-test("a file reads like a plain buffer, and a power loss returns it to its last sync", () => {
+test("a file reads like a plain buffer, and a power loss returns it to its last sync", async () => {
   const resized = (bytes: Buffer, size: number): Buffer => Buffer.concat([bytes, Buffer.alloc(size)], size);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(change), (changes) => {
       const content = newContent();
       let [current, synced]: [Buffer, Buffer] = [Buffer.alloc(0), Buffer.alloc(0)];
@@ -255,10 +255,10 @@ logDiskSuite({
   },
 });
 
-test("a sync of one page saves that page, and leaves the order of all other changes intact", () => {
+test("a sync of one page saves that page, and leaves the order of all other changes intact", async () => {
   const offset = fc.nat(3 * 4_096);
   const steps = fc.array(fc.tuple(fc.constantFrom("write", "write", "resize", "sync"), offset, fc.nat(5_000)));
-  fc.assert(
+  await fc.assert(
     fc.property(steps, fc.nat(3), fc.boolean(), fc.nat(), (made, page, syncsAll, luck) => {
       const content = newContent();
       const rangeAt = (at: number) => ({ start: at - (at % 4_096), end: at - (at % 4_096) + 4_096 });

@@ -1,7 +1,7 @@
 /*
  * Compares a tree above lower files with a plain tree that has got the same files.
  */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { type DirectoryNode, FileTree, type Place, type TreeNode } from "../../../scenarios/disk/file-tree.ts";
 import type { LowerEntry } from "../../../scenarios/disk/lower-node.ts";
@@ -67,7 +67,7 @@ const calls = {
   restore: (tree) => (tree.root.lower ? restoreImage(tree, structuredClone(imageOf(tree.copy()))) : tree.syncAll()),
 } satisfies Record<string, Call>;
 
-test("lower files behave like synced files in all calls, power losses and images", () => {
+test("lower files behave like synced files in all calls, power losses and images", async () => {
   const path = fc.constantFrom(...paths.slice(1), "/c", "/c/f", "/c/a", "/b/a", "/b/a/f");
   const steps = fc.array(fc.tuple(fc.constantFrom(...Object.entries<Call>(calls)), path, path), { minLength: 15 });
   const property = fc.property(fc.constantFrom("ext4", "posix"), steps, (kind, all) => {
@@ -81,7 +81,7 @@ test("lower files behave like synced files in all calls, power losses and images
     });
     expect(actual).toEqual(expected);
   });
-  fc.assert(property, { numRuns: 150, seed: 1 });
+  await fc.assert(property, { numRuns: 150, seed: 1 });
 });
 
 test("a file that is only looked at enters no image, and takes no memory of the disk", () => {

@@ -3,7 +3,7 @@
  * and asks which of these copies can explain what a power loss has left.
  */
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { assert } from "../../../core/index.ts";
 import { crashStatesOf } from "../../../scenarios/disk/crash-states.ts";

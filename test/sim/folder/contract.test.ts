@@ -1,7 +1,7 @@
 /*
  * Crosses what has happened to a command with the words in which it fails.
  */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import type { MadeFault } from "../../../scenarios/drive/excuses/evidence.ts";
 import { statusOfCommand } from "../../../scenarios/drive/exit.ts";
@@ -84,12 +84,11 @@ const phrases = [
   ...["timed out", "status 503", "No space left on device", "not the leader", "the session has expired", "I/O error"],
   "curl: (35) OpenSSL SSL_connect: SSL_ERROR_SYSCALL in connection to web:4433",
 ];
+const mixes = await fc.sample(fc.shuffledSubarray(phrases, { minLength: 2, maxLength: 3 }), { seed: 1, numRuns: 40 });
 const messages = [
   ...phrases,
   ...["ConnectionResetError: Connection reset by peer", "TimeoutError: timed out"].map(traceback),
-  ...fc
-    .sample(fc.shuffledSubarray(phrases, { minLength: 2, maxLength: 3 }), { seed: 1, numRuns: 40 })
-    .map((it) => it.join(" ")),
+  ...mixes.map((it) => it.join(" ")),
 ];
 const verdictsOf = (situation: Situation, options?: Parameters<typeof verdictOf>[2]): string[] =>
   [...new Set(messages.map((message) => verdictOf(situation, message, options)))].sort();

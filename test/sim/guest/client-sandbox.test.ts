@@ -6,7 +6,7 @@ import { once } from "node:events";
 import { appendFile, createReadStream, readFileSync, stat } from "node:fs";
 import { access, opendir, readFile, writeFile } from "node:fs/promises";
 import { createServer as createHttpServer, get, type RequestListener } from "node:http";
-import { connect as connectHttp2, createServer as createHttp2Server } from "node:http2";
+import { connect as connectHttp2, createServer as createHttp2Server, type ServerHttp2Stream } from "node:http2";
 import { connect } from "node:net";
 import { join } from "node:path";
 import { Duplex } from "node:stream";
@@ -196,7 +196,7 @@ test("the idle time of a socket passes in virtual time", async () => {
 test("HTTP/2 sends the same bytes at the same times in each run", async () => {
   const run = () =>
     simulated(
-      createHttp2Server().on("stream", (stream) => {
+      createHttp2Server().on("stream", (stream: ServerHttp2Stream) => {
         stream.respond({ ":status": 200, date: "never" });
         stream.pipe(stream);
       }),

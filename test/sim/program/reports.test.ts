@@ -3,10 +3,11 @@
  */
 import { readdirSync, readFileSync } from "node:fs";
 import { Etcd3 } from "etcd3";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { faultPlan } from "../../../check.ts";
 import { simulate } from "../../../sim.ts";
+import { runProperty } from "../../kit/run-property.ts";
 import { failureOf, temporaryOut } from "./kit.ts";
 
 test("an event that arrives with the late confirmation of its watch is a step, and the request is not drawn late", async () => {
@@ -37,7 +38,7 @@ test("an event that arrives with the late confirmation of its watch is a step, a
 test("a failed property keeps one directory, and its steps name the client of the counterexample", async () => {
   const out = temporaryOut();
   const plans = faultPlan({ members: 1, kinds: ["lostReplies"], durationMs: 100 });
-  const property = fc.asyncProperty(plans, async (faults) => {
+  const property = fc.property(plans, async (faults) => {
     await simulate({ members: 1, seeds: 1, faults, shrink: false, out }, async ({ connect, sleep }) => {
       const client = new Etcd3(connect());
       await client.get("k");
@@ -45,7 +46,7 @@ test("a failed property keeps one directory, and its steps name the client of th
       expect(faults.filter(({ atMs }) => atMs > 0)).toEqual([]);
     });
   });
-  const { numShrinks, counterexample, errorInstance } = await fc.check(property, { seed: 1 });
+  const { numShrinks, counterexample, errorInstance } = await runProperty(property, { seed: 1 });
   expect(numShrinks).toBeGreaterThan(1);
   expect(readdirSync(out)).toHaveLength(1);
   expect(String(errorInstance)).toMatch(/^repeat .* # first pass the seed and the path/m);

@@ -13,6 +13,7 @@ import { runScenario } from "../../../sim.ts";
 import { withCertificates } from "../../kit/build.ts";
 import { Authority } from "../../kit/certificates.ts";
 import { whyNoRedis } from "../../kit/redis.ts";
+import { runProperty } from "../../kit/run-property.ts";
 import { temporaryFolder } from "../../kit/temporary-folder.ts";
 import { whyNotNative } from "../native/native.ts";
 import { expectExit, needing } from "./needs-runs.ts";
@@ -98,12 +99,12 @@ describe.skipIf(whyNotNative())("the command continues with native guests", () =
     const load = scenario({ name: "generated", durationMs });
     const plans = faultPlan({ kinds: ["powerLoss"], members: 1, clients: false, durationMs, faultsMax: 2 });
     let failure = "";
-    const property = fc.asyncProperty(plans, async (faults) => {
+    const property = fc.property(plans, async (faults) => {
       const [run] = await runScenario(load, { target: needing("node=child,mode=unsynced"), faults, out });
       failure = run?.failure ?? failure;
       return run?.failure === undefined;
     });
-    const { counterexample } = await fc.check(property, { seed: 1, numRuns: 10 });
+    const { counterexample } = await runProperty(property, { seed: 1, numRuns: 10 });
     expect(counterexample?.[0]).toHaveLength(1);
     const repeat = /^\s*repeat +(.*)$/m.exec(failure)?.[1];
     expect(expectExit(process.cwd(), `${repeat} --out ${out}`, 1, /^violated/m)).not.toMatch(fallback);

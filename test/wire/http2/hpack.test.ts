@@ -1,7 +1,7 @@
 /*
  * Header blocks of clients: the examples of RFC 7541, appendix C, and invalid blocks.
  */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { encodeHeaders, HpackDecoder, HpackError } from "../../../core/wire/http2/hpack.ts";
 import { huffmanText } from "../../../core/wire/http2/huffman.ts";
@@ -106,8 +106,8 @@ test("a list may be long only if its block is", () => {
   expect([long.isCut, long.headers["a"] === value]).toEqual([false, true]);
 });
 
-test("arbitrary bytes are decoded or refused", () => {
-  fc.assert(
+test("arbitrary bytes are decoded or refused", async () => {
+  await fc.assert(
     fc.property(fc.array(fc.uint8Array({ maxLength: 40 }), { maxLength: 5 }), (blocks) => {
       const decoder = new HpackDecoder(16_384);
       for (const block of blocks) {

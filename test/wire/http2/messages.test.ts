@@ -2,7 +2,7 @@
  * gRPC messages from pieces of any size, and their limits.
  */
 import { deflateSync, gzipSync } from "node:zlib";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { messageReaderOf } from "../../../chaos/member/grpc/node-bytes.ts";
 import { type Encoding, framed } from "../../../core/wire/http2/messages.ts";
@@ -12,10 +12,10 @@ function reading(bytesMax: number, encoding: Encoding = "identity") {
   return { taken, reader: messageReaderOf(bytesMax, encoding, (message) => taken.push(message)) };
 }
 
-test("messages arrive whole and in order, however their bytes were cut", () => {
+test("messages arrive whole and in order, however their bytes were cut", async () => {
   const message = fc.uint8Array({ maxLength: 40 });
   const cuts = fc.array(fc.nat(), { maxLength: 20 });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(message, { maxLength: 6 }), cuts, (messages, places) => {
       const { taken, reader } = reading(40);
       const bytes = Buffer.concat(messages.map((each) => framed(each)));

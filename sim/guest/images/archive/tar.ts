@@ -3,14 +3,13 @@
  * reading it, and it refuses the layers of umoci that end without padding.
  */
 import { createRequire } from "node:module";
-import type * as TarHeader from "tar/header";
-import type * as TarPax from "tar/pax";
+import type * as Tar from "tar/core";
 import { messageOf } from "../../../../core/text.ts";
 import { BadImage } from "../problem.ts";
 
 /** Pax records and long names are already applied. */
 export interface TarEntry {
-  readonly header: TarHeader.Header;
+  readonly header: Tar.Header;
   readonly path: string;
   readonly target: string;
   readonly isFile: boolean;
@@ -26,11 +25,10 @@ const extensionTypes = /ExtendedHeader$|Long(?:Path|Linkpath)$/;
 
 /** Its methods throw BadImage. */
 export class TarReader {
-  readonly #headers: typeof TarHeader = createRequire(import.meta.url)("tar/header");
-  readonly #pax: typeof TarPax = createRequire(import.meta.url)("tar/pax");
+  readonly #tar: typeof Tar = createRequire(import.meta.url)("tar/core");
   readonly #onEntry: (entry: TarEntry) => Receiver | undefined;
   readonly #block = Buffer.alloc(tarBlockBytes);
-  #extension: TarHeader.HeaderData | undefined;
+  #extension: Tar.HeaderData | undefined;
   #receiver: Receiver | undefined;
   #contentEnd = 0;
   #headerStart = 0;
@@ -90,10 +88,10 @@ export class TarReader {
     this.#receiver = this.#onEntry({ header, path: path ?? "", target: target ?? "", isFile, sizeBytes });
   }
 
-  #decode(): TarHeader.Header {
+  #decode(): Tar.Header {
     let reason = "wrong checksum";
     try {
-      const header = new this.#headers.Header(this.#block, 0, this.#extension);
+      const header = new this.#tar.Header(this.#block, 0, this.#extension);
       if (header.cksumValid || header.nullBlock) return header;
     } catch (error) {
       reason = messageOf(error);
@@ -113,7 +111,7 @@ export class TarReader {
       const text = Buffer.concat(pieces).toString();
       if (/^\d+ GNU\.sparse\./m.test(text)) throw new BadImage("it has a sparse file, which Faultline cannot read");
       this.#extension = type.endsWith("Header")
-        ? this.#pax.Pax.parse(text, this.#extension)
+        ? this.#tar.Pax.parse(text, this.#extension)
         : { ...this.#extension, [type.endsWith("Linkpath") ? "linkpath" : "path"]: text.split("\0")[0] };
     };
   }

@@ -9,7 +9,7 @@ import { requireCallback } from "../loop/timers.ts";
 import { curveNamed, newCurveKey } from "./curves.ts";
 import { bytesOf, inverseOf, numberOf, seededBits, seededBytes } from "./numbers.ts";
 
-type Encoding = crypto.KeyExportOptions<"pem">;
+type Encoding = crypto.PrivateKeyExportOptions | crypto.PublicKeyExportOptions;
 
 interface PairOptions {
   readonly modulusLength?: number | undefined;

@@ -3,7 +3,7 @@
  * OpenSSL takes for a key, a signature or a padding.
  */
 
-import crypto, { type BinaryLike, type Hash, KeyObject, type webcrypto } from "node:crypto";
+import crypto, { type Hash, KeyObject, type webcrypto } from "node:crypto";
 import { types } from "node:util";
 import { isDrawingForUndici } from "../../../node-internals/undici-random.ts";
 import { phases, type ScriptProcess } from "../loop/process.ts";
@@ -91,7 +91,7 @@ function signersOf(owner: ScriptProcess): readonly Replaced[] {
     },
   };
   const ofStream = {
-    update(this: crypto.Sign, ...given: [BinaryLike]): unknown {
+    update(this: crypto.Sign, ...given: [string | Uint8Array]): unknown {
       const result: unknown = Reflect.apply(update, this, given);
       hashes.get(this)?.update(...given);
       return result;
@@ -105,7 +105,11 @@ function signersOf(owner: ScriptProcess): readonly Replaced[] {
     },
   };
   const ofSubtle = {
-    sign(algorithm: webcrypto.EcdsaParams, key: webcrypto.CryptoKey, data: Uint8Array): Promise<ArrayBuffer> {
+    sign(
+      algorithm: webcrypto.EcdsaParams,
+      key: webcrypto.CryptoKey,
+      data: Uint8Array<ArrayBuffer>,
+    ): Promise<ArrayBuffer> {
       const isEcdsa = /^ECDSA$/i.test(algorithm?.name);
       if (!isEcdsa) requireSteady(owner, algorithm);
       const real = signInWeb.call(subtle, algorithm, key, data);

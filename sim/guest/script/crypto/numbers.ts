@@ -12,7 +12,7 @@ export function bytesOf(number: bigint, length = Math.ceil(number.toString(16).l
 }
 
 /** The sandbox has seeded this function. */
-export const seededBytes = (length: number): Buffer => crypto.randomFillSync(Buffer.alloc(length));
+export const seededBytes = (length: number): Buffer<ArrayBuffer> => crypto.randomFillSync(Buffer.alloc(length));
 
 export const seededBits = (bits: number): bigint => BigInt.asUintN(bits, numberOf(seededBytes(Math.ceil(bits / 8))));
 

@@ -5,9 +5,9 @@
 import fs from "node:fs";
 import { callbackify } from "node:util";
 
-type Options = Parameters<typeof fs.readFileSync>[1];
+type Options = fs.ReadFileOptions & fs.ReadFileSyncOptions;
 
 /** Node's own `readFile` with a callback has saved the real `read` and `close`, and would give them a simulated descriptor. */
-export const readFile = callbackify(async (file: fs.PathOrFileDescriptor, options?: Options) =>
+export const readFile = callbackify(async (file: fs.PathOrFileDescriptor, options: Options = {}) =>
   typeof file === "number" ? fs.readFileSync(file, options) : fs.promises.readFile(file, options),
 );

@@ -6,7 +6,7 @@
 import { existsSync, readFileSync } from "node:fs";
 import { dirname, extname, resolve } from "node:path";
 import { compileFunction } from "node:vm";
-import type { ImportSpecifier } from "es-module-lexer";
+import type { ImportSpecifier } from "es-module-lexer/minimal";
 import type { Tsconfig } from "../../../../reports/tsconfig.ts";
 import { isBuiltAsCommonJs, withImportsInPlace, withMarkedImports } from "../../../../scenarios/store/common-js.ts";
 import {
@@ -33,6 +33,7 @@ export interface Compiler {
 /** The names that the body of an ES module uses. Its n-th import is the variable `namespace` + n. */
 export const bodyNames = { namespace: "$faultline", getters: "$faultlineExports", meta: "$faultlineMeta" } as const;
 
+const moduleWord = /\b(?:import|export)\b/;
 const mapLink = /\/\/# source[M]appingURL=(\S+)\s*$/;
 
 /** @throws a SyntaxError with the place, or an Error if the project's build would compile the file differently */
@@ -50,7 +51,7 @@ export function compileModule(path: string, text: string, compiler: Compiler): N
   const isDeclaredModule = /\.m[jt]s$/.test(path) || (type === "module" && !/\.c[jt]s$/.test(path));
   if (isDeclaredModule) return { ...esModuleOf(code, order, compiler), isOfNode: true };
   // An `await` at the top level also makes a module. So does a mistake, which esbuild then describes.
-  if (!hasModuleSyntax(code) && (isOfPackage(path) || isBody(code))) return { ...commonJsOf(code), isOfNode: true };
+  if ((isOfPackage(path) && !moduleWord.test(code)) || isBody(code)) return { ...commonJsOf(code), isOfNode: true };
   const module = esModuleOf(code, order, compiler);
   const options = tsconfig?.options ?? {};
   if (compiler.keepsModules || !isBuiltAsCommonJs(path, type, options)) return module;
@@ -86,13 +87,8 @@ function split(text: string): Pick<NodeModule, "code" | "sourceMap"> {
   return { code: text.slice(0, at), sourceMap: Buffer.from(link.slice(link.indexOf(",") + 1), "base64").toString() };
 }
 
-/** False also for a text that is no JavaScript. Its compilation then gives the error. */
-function hasModuleSyntax(code: string): boolean {
-  return lexed(code)?.[3] === true;
-}
-
 const lexed = (code: string): ReturnType<typeof parse> | undefined => {
-  if (!/\b(?:import|export)\b/.test(code)) return undefined;
+  if (!moduleWord.test(code)) return undefined;
   try {
     return parse(code);
   } catch (thrown) {

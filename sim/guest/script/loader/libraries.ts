@@ -4,18 +4,14 @@
 
 import { createRequire } from "node:module";
 import type * as CommonLexer from "cjs-module-lexer";
-import type * as Lexer from "es-module-lexer";
+import type * as Lexer from "es-module-lexer/minimal";
 import type * as PackageMaps from "resolve-pkg-maps";
 
 let lexer: typeof Lexer | undefined;
 
-/**
- * Finds the imports and the exports of a text in JavaScript. Version 3 of the lexer takes some of it for TypeScript, and
- * needs a processor with SIMD. Its minimal build does not tell whether the text is a module.
- */
+/** Finds the imports and the exports of a text in JavaScript. The lexer's full build takes some of it for TypeScript. */
 export function parse(code: string): ReturnType<typeof Lexer.parse> {
-  const loaded: typeof Lexer = lexer ?? createRequire(import.meta.url)("es-module-lexer");
-  if (lexer === undefined) loaded.initSync();
+  const loaded: typeof Lexer = lexer ?? createRequire(import.meta.url)("es-module-lexer/minimal");
   lexer = loaded;
   return loaded.parse(code);
 }

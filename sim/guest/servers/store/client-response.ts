@@ -112,6 +112,10 @@ export class WholeResponse implements Response {
     return this.#read((it) => it.formData());
   }
 
+  textStream(): ReturnType<Response["textStream"]> {
+    return this.#withStream().textStream();
+  }
+
   clone(): Response {
     return new WholeResponse(this.#arrived, this.#withStream().clone());
   }

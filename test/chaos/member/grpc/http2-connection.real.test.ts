@@ -4,7 +4,7 @@
 import { connect, type OutgoingHttpHeaders } from "node:http2";
 import { type AddressInfo, createServer, type Server } from "node:net";
 import { Duplex } from "node:stream";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { afterEach, expect, test, vi } from "vitest";
 import { Connection, type ConnectionOptions } from "../../../../chaos/member/grpc/connection.ts";
 import { PingPolicy } from "../../../../chaos/member/grpc/ping-policy.ts";
@@ -92,7 +92,7 @@ test("headers arrive unchanged with any use of the client's dynamic table", asyn
   const name = fc.stringMatching(/^x-[a-z0-9-]{1,12}$/);
   const value = fc.stringMatching(/^[!-~]([ -~]{0,60}[!-~])?$/);
   await fc.assert(
-    fc.asyncProperty(fc.dictionary(name, value, { maxKeys: 8 }), async (more) => {
+    fc.property(fc.dictionary(name, value, { maxKeys: 8 }), async (more) => {
       const headers: OutgoingHttpHeaders = { ":method": "POST", ":path": "/p", ...more };
       const stream = session.request(headers);
       stream.resume();

@@ -7,7 +7,7 @@ import { deepStrictEqual, ok } from "node:assert";
 import { existsSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { defaultMemberConfig, textOfBytes } from "../../../../core/index.ts";
 import { deleteOf, putOf, rangeOf, txnOf } from "../../../kit/requests.ts";
 import { type Situations, StoredMember } from "./stored-member.ts";
@@ -155,8 +155,9 @@ async function checkPlan({ settings, steps }: ValueOf<typeof plans>, situations:
 /** @throws at the first seed that fails, with that seed and its plan, shrunk unless `shrinks` is false */
 export async function checkSeeds(seeds: { first: number; count: number; shrinks?: boolean }): Promise<Situations> {
   const situations = { commits: 0, shortFiles: 0, removedSegments: 0, replays: 0 };
-  const property = fc.asyncProperty(plans, (plan) => checkPlan(plan, situations));
-  const parameters = { numRuns: 1, unbiased: true, includeErrorInReport: true, endOnFailure: seeds.shrinks === false };
+  const property = fc.property(plans, (plan) => checkPlan(plan, situations));
+  const plugins = [fc.unbiased(), fc.defaultReporter({ includeErrorInReport: true })];
+  const parameters = { numRuns: 1, noDefaultPlugins: true, plugins, endOnFailure: seeds.shrinks === false };
   for (let seed = seeds.first; seed < seeds.first + seeds.count; seed++)
     await fc.assert(property, { ...parameters, seed });
   return situations;
