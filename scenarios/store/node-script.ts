@@ -31,8 +31,7 @@ export interface NodeScript {
 
 /** One compiled file. */
 export interface NodeModule {
-  /** A `joined` file contains all its imports, and returns a promise for the end of its top level. */
-  readonly format: "commonjs" | "module" | "json" | "joined";
+  readonly format: "commonjs" | "module" | "json";
   /** The body of a function, or JSON. */
   readonly code: string;
   /** Its sources are absolute, or relative to the folder of the file. */

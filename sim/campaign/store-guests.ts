@@ -119,7 +119,7 @@ const withoutWebAssembly = (name: string, reason: string): Fallback => ({
 
 /** For a file with `inProcess`. In the process, it needs nothing of the operating system. */
 async function scriptGuests(order: StoreOrder, kind: Exclude<GuestChoice, "wasm">): Promise<StoreGuests> {
-  const { name, facts, nodes, machine } = order;
+  const { name, facts, nodes } = order;
   if (kind === "native") return compiledGuests(order);
   const need = typeof kind === "object" ? kind.need : statedNeedOf(order);
   if (need !== undefined) {
@@ -129,7 +129,7 @@ async function scriptGuests(order: StoreOrder, kind: Exclude<GuestChoice, "wasm"
     const loss = `${checks.join("")}the fault lateFileCalls and the JavaScript debugger of --debug`;
     return { ...(await compiledGuests(order, { why, loss })), need };
   }
-  return { builds: [], untested: [withoutStalls], sources: [], scripts: await scriptsOf(nodes, machine) };
+  return { builds: [], untested: [withoutStalls], sources: [], scripts: await scriptsOf(nodes) };
 }
 
 /** The need of a real process that the file shows without a run. */
@@ -144,7 +144,7 @@ function statedNeedOf({ facts, nodes }: StoreOrder): string | undefined {
 
 /** Native guests that run the compiled forms of their modules. */
 async function compiledGuests(order: StoreOrder, fallback?: Fallback): Promise<StoreGuests> {
-  const compiledFiles = await compiledFilesOf(order.nodes, order.machine);
+  const compiledFiles = await compiledFilesOf(order.nodes);
   const nodes = withCompiledFiles(order.nodes, compiledFiles);
   const guests = await nativeGuests({ ...order, nodes, compiledFiles }, fallback);
   return { ...guests, compiledFiles, untested: [withoutLateFileCalls] };

@@ -3,8 +3,6 @@
  */
 
 import { compileNode } from "../../reports/files/scenario-file/compile-node.ts";
-import { joinedScriptOf } from "../../reports/files/scenario-file/joined-script.ts";
-import type { MachineVersion } from "../../scenarios/plan/machine-version.ts";
 import { moduleOf, type NodeScript } from "../../scenarios/store/node-script.ts";
 import { hashOf } from "../guest/compile/cache.ts";
 import { keepFile, keptPathOf } from "../guest/servers/store/kept.ts";
@@ -12,23 +10,17 @@ import type { PreparedNode } from "../guest/servers/store/preparation.ts";
 import { nodeScriptOf } from "./node-modules.ts";
 
 /** The scripts for the simulator's own process, by their names in `start`. @throws UsageError */
-export async function scriptsOf(
-  nodes: readonly PreparedNode[],
-  machine: MachineVersion,
-): Promise<Record<string, NodeScript>> {
+export async function scriptsOf(nodes: readonly PreparedNode[]): Promise<Record<string, NodeScript>> {
   const scripts: Record<string, NodeScript> = {};
-  for (const file of filesOf(nodes)) scripts[file] = await (machine >= 6 ? nodeScriptOf : joinedScriptOf)(file);
+  for (const file of filesOf(nodes)) scripts[file] = await nodeScriptOf(file);
   return scripts;
 }
 
 /** The paths of the modules that native guests run in place of TypeScript, by their names in `start`. @throws UsageError */
-export async function compiledFilesOf(
-  nodes: readonly PreparedNode[],
-  machine: MachineVersion,
-): Promise<Record<string, string>> {
+export async function compiledFilesOf(nodes: readonly PreparedNode[]): Promise<Record<string, string>> {
   const paths: Record<string, string> = {};
   for (const file of filesOf(nodes)) {
-    const code = await compileNode(file, machine);
+    const code = await compileNode(file);
     if (code === undefined) continue;
     const kept = `${hashOf(code)}.mjs`;
     keepFile(kept, code);

@@ -59,7 +59,7 @@ export async function bundleStore(path: string, advice: string): Promise<Bundled
 }
 
 /** Puts the installed packages into the script. */
-export const packagesInside: Plugin = {
+const packagesInside: Plugin = {
   name: "packages-inside",
   setup(build) {
     build.onLoad({ filter: /^/, namespace: "absent" }, ({ path }) => ({
@@ -96,7 +96,7 @@ function chainToNativeCode(entry: string, inputs: Metafile["inputs"]): readonly 
 }
 
 /** The compiler names each file in a comment and in its wrapper, on lines of their own. All lines keep their numbers. */
-export const withoutFileNames = (code: string, inputs: Metafile["inputs"]): string =>
+const withoutFileNames = (code: string, inputs: Metafile["inputs"]): string =>
   code
     .replace(/^\/\/ (.*)$/gm, (line, name: string) => (Object.hasOwn(inputs, name) ? "" : line))
     .replace(/(?<=^ {2}(?:async )?)"(.*)"(?=\(.*\) \{$)/gm, (start, name: string) =>

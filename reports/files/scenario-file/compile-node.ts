@@ -7,8 +7,7 @@ import { existsSync, readFileSync, realpathSync, statSync } from "node:fs";
 import { createRequire, isBuiltin } from "node:module";
 import { basename, join, resolve } from "node:path";
 import { pathToFileURL } from "node:url";
-import type { OnResolveResult, Plugin } from "esbuild";
-import { type MachineVersion, newestMachine } from "../../../scenarios/plan/machine-version.ts";
+import type { Plugin } from "esbuild";
 import { builtFilesRemedy, sourceMapLink } from "../../../scenarios/store/node-script.ts";
 import { packageNameOf } from "../../../scenarios/store/package-names.ts";
 import { UsageError } from "../../exit-code.ts";
@@ -21,11 +20,10 @@ import { asMain, asProjectBuilds, typeScript } from "./project-files.ts";
 /**
  * Returns the text of an ES module for a real process. It works in any folder.
  *
- * @param machine the digest of an older plan depends on each byte of that text
  * @returns undefined if Node can run the file as it is
  * @throws UsageError
  */
-export async function compileNode(file: string, machine: MachineVersion = newestMachine): Promise<string | undefined> {
+export async function compileNode(file: string): Promise<string | undefined> {
   const path = realPathOf(file);
   const require = `process.getBuiltinModule("node:module").createRequire(${entryName})`;
   const build = new ProjectBuild();
@@ -38,10 +36,11 @@ export async function compileNode(file: string, machine: MachineVersion = newest
       keepNames: true,
       banner: { js: `const ${entryName} = process.argv[1] = ${JSON.stringify(path)}, require = ${require};` },
       plugins: [
-        ...(machine >= 6 ? [asProjectBuilds(path, build, keepsModules), builtSiblings] : []),
+        asProjectBuilds(path, build, keepsModules),
+        builtSiblings,
         mainModule(path),
         ownAddons,
-        optionalPackages({ external: true }),
+        optionalPackages,
         installedPackages,
       ],
     });
@@ -52,8 +51,8 @@ export async function compileNode(file: string, machine: MachineVersion = newest
   const { code, sourceMap, metafile } = asBuilt && !requiresAwaiting(asBuilt.code) ? asBuilt : await compile(true);
   const inputs = Object.keys(metafile?.inputs ?? {});
   if (!inputs.some((input) => typeScript.test(input))) return undefined;
-  const map = Buffer.from(withSources(sourceMap, (source) => source)).toString("base64");
-  return `${machine >= 6 ? guardOf(inputs) : ""}${code}${sourceMapLink(map)}\n`;
+  const map = Buffer.from(withSources(sourceMap)).toString("base64");
+  return `${guardOf(inputs)}${code}${sourceMapLink(map)}\n`;
 }
 
 /** esbuild lets `require` start a file that awaits at its top level, and then returns its unfinished exports. */
@@ -98,11 +97,11 @@ export function realPathOf(file: string): string {
   throw new UsageError(`start: ${resolve(file)} is no file; give the path of the node's module, such as ${example}`);
 }
 
-/** Adds the user's own texts for a debugger. The modules of the plugins get no name. @param nameOf gets a whole path */
-export function withSources(sourceMap: string, nameOf: (source: string) => string): string {
+/** Adds the user's own texts for a debugger. The modules of the plugins get no name. */
+function withSources(sourceMap: string): string {
   const map: { readonly sources: readonly string[] } = JSON.parse(sourceMap);
   const paths = map.sources.map((it) => [it, decodeURI(it)].find(existsSync));
-  const sources = paths.map((it) => (it === undefined ? "" : nameOf(resolve(it))));
+  const sources = paths.map((it) => (it === undefined ? "" : resolve(it)));
   const sourcesContent = paths.map((it) =>
     it === undefined || /node_modules/.test(it) ? null : readFileSync(it, "utf8"),
   );
@@ -110,7 +109,7 @@ export function withSources(sourceMap: string, nameOf: (source: string) => strin
 }
 
 /** Drops the exports of the module, and lets it see that it is the main one. */
-export const mainModule = (path: string): Plugin => ({
+const mainModule = (path: string): Plugin => ({
   name: "main-module",
   setup({ onResolve, onLoad }) {
     onResolve({ filter: /^/ }, ({ kind, namespace }) => {
@@ -127,16 +126,16 @@ export const mainModule = (path: string): Plugin => ({
 });
 
 /** As under Node, `require` or `import()` of a missing package fails only when it runs. */
-export const optionalPackages = (missing: OnResolveResult): Plugin => ({
+const optionalPackages: Plugin = {
   name: "optional-packages",
   setup(build) {
     build.onResolve({ filter: /^[^./#]/ }, async (request) => {
       const { path, kind } = request;
       if (isSearch(request) || kind === "import-statement" || isBuiltin(path)) return undefined;
-      return (await findPackage(build, request)) ? undefined : { ...missing, path };
+      return (await findPackage(build, request)) ? undefined : { external: true, path };
     });
   },
-});
+};
 
 /** A real process loads an addon from its place in the project. */
 const ownAddons: Plugin = {

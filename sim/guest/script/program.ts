@@ -121,7 +121,7 @@ function joinedFilesOf({ path, modules }: NodeScript): ReadonlySet<string> {
   for (const file of joined)
     for (const [request, target] of Object.entries(modules[file]?.targets ?? {}))
       if (/^\w+ [./]/.test(request) || isTypeScript(target)) joined.add(target);
-  return modules[path]?.format === "joined" || [...joined].some(isTypeScript) ? joined : new Set();
+  return [...joined].some(isTypeScript) ? joined : new Set();
 }
 
 function stackBy(prepare: ScriptProgram["stackOf"]): string {

@@ -114,7 +114,6 @@ export class CompiledFile {
  * its functions.
  */
 function headOf({ format, imports = [], awaits }: NodeModule): string {
-  if (format === "joined") return "function (require, $faultlineRequire, $faultlineEntry) {";
   if (format !== "module") return "function (exports, require, module, __filename, __dirname) {";
   const names = ["$faultlineOffer", ...imports.map((_, at) => bodyNames.namespace + at)].join();
   return `${awaits ? "async " : ""}function* (${names}) {"use strict";$faultlineOffer(${bodyNames.getters}());yield;`;

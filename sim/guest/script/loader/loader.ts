@@ -92,12 +92,10 @@ export class Loader {
   readonly start = async (): Promise<void> => {
     const { path, isModule } = this.#parts.program.script;
     const file = this.#fileAt(path);
-    if (isModule && file.module.format !== "joined") return void (await this.#evaluated(this.#esModuleOf(file, "")));
+    if (isModule) return void (await this.#evaluated(this.#esModuleOf(file, "")));
     const main = Object.assign(new CommonModule(path, null, this), { id: "." });
-    if (!isModule) this.#main = main;
-    if (file.module.format !== "joined") return void this.#load(main);
-    const require = this.#requireOf(main);
-    await file.bodyIn(this.#parts)(require, require, path);
+    this.#main = main;
+    this.#load(main);
   };
 
   /** As `createRequire`. */
@@ -240,17 +238,12 @@ export class Loader {
     // A name such as "./util.node" may also stand for util.node.js.
     const isAddon =
       isNative(specifier) && !(/^[./]/.test(specifier) && this.#targetOf(specifier, from, kind)?.match(/\.[jt]s$/));
-    if (isAddon || specifier.startsWith("native:"))
-      throw missingAddon(this.#owner, specifier.replace(/^native:/, ""), this.#nameOf(from));
+    if (isAddon) throw missingAddon(this.#owner, specifier, this.#nameOf(from));
     const path = this.#resolved(specifier, from, kind);
     if (isBuiltin(path)) return path;
     if (path.endsWith(".node")) throw missingAddon(this.#owner, specifier, this.#nameOf(from));
     const { program, project } = this.#parts;
-    const { modules, path: entry } = program.script;
-    // A joined script may already have an instance of that file.
-    if (modules[entry]?.format === "joined" && !path.endsWith(".json"))
-      this.#owner.refuse(`loads "${specifier}" with createRequire or by a computed name`);
-    if (path in modules) return path;
+    if (path in program.script.modules) return path;
     if (/^(?:\/|file:)/.test(specifier) && project.covers(from) && !project.covers(path) && !this.#isOnDisk(path))
       this.#owner.refuse(`loads ${path} outside its project`);
     return path;
