@@ -281,7 +281,11 @@ class Campaign {
     const foundAfterMs = (cause: string): number => (this.#list.foundAtMs.get(cause) ?? this.#beganMs) - this.#beganMs;
     const settle = (): Line[] => {
       const settled = [causes, known].flatMap((directory) => directory?.settle() ?? []);
-      return [...settled.filter(({ isNew }) => isNew).map(lineOfFailure), ...(this.#excused?.settleProposals() ?? [])];
+      return [
+        ...settled.filter(({ isNew }) => isNew).map(lineOfFailure),
+        ...(this.#excused?.settleProposals() ?? []),
+        ...(this.#excused?.linesOfUnmatched(campaign.runs, [this.#out]) ?? []),
+      ];
     };
     const notes = [
       this.#attempt(() => view?.({ campaign, runsMs, foundAfterMs, page })),

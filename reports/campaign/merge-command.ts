@@ -100,6 +100,7 @@ async function merge(paths: readonly string[], flags: Flags): Promise<number> {
       row("shard", `${path} is unfinished: it counts as missing, but its runs count`),
     ),
     ...known.filter(({ isNew }) => isNew).map(lineOfFailure),
+    ...(accepted?.linesOfUnmatched(campaign.runs, files.map(dirname)) ?? []),
   ];
   const lines = flags.json
     ? [

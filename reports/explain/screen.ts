@@ -64,6 +64,7 @@ export type Label =
   | "points"
   | "problem"
   | "reached"
+  | "record"
   | "refused"
   | "repeat"
   | "repeats"

@@ -17,7 +17,8 @@ import type { RunCause } from "../../scenarios/run.ts";
 import { fitsMasked } from "../../scenarios/secrets/mask.ts";
 import { isRecord } from "../../scenarios/shape.ts";
 import { UsageError } from "../exit-code.ts";
-import { type EarlierRecord, excuses } from "./earlier-causes.ts";
+import type { ListedRun } from "../explain/campaign/causes.ts";
+import { row } from "../explain/screen.ts";
 import { KnownFailures } from "./known-failures.ts";
 import { isSameFile, replaceTextFile, requireWritableDirectory } from "./output.ts";
 import { fileNameOf } from "./run-directory.ts";
@@ -25,7 +26,7 @@ import { type Anchor, isAnchor, Sources } from "./source-anchors.ts";
 import { readJsonFile } from "./text-file.ts";
 
 const format = "faultline-cause";
-/** Version 1 has no cause.json: the name of its directory is its cause. earlier-causes.ts has the meaning of 1 to 4. */
+/** Each version has the text of a cause. Version 1 has no cause.json, and the name of its directory is that text. */
 const version = 5;
 const nameLengthMax = 120;
 /** The folder of `--out` for the causes that `--accepted` lacks. */
@@ -49,10 +50,13 @@ export class KnownCauses {
   readonly #refused = new Set<string>();
   /** The directories at the start. A cause that this search adds stays new to it. */
   readonly #names: readonly string[];
-  readonly #nameByCause = new Map<string, string>();
+  readonly #causeByName = new Map<string, string>();
   readonly #anchored = new Map<string, Anchored & { readonly plan: AnyPlan }>();
   readonly #sources = new Sources();
-  readonly #earlier = new Map<string, EarlierRecord>();
+  /** The directories of earlier versions, which had other words for some causes. */
+  readonly #earlier = new Set<string>();
+  /** Those of version 1. */
+  readonly #bare = new Set<string>();
 
   /** @throws UsageError for a damaged cause.json, and if the command would write its results into the directory */
   constructor(failures: KnownFailures, out: string) {
@@ -67,9 +71,10 @@ export class KnownCauses {
     this.#names = failures.names();
     for (const name of this.#names) {
       const file = causeFileIn(failures.directoryOf(name));
-      const record = existsSync(file) ? readCause(file) : ({ version: 1, name } as const);
-      if (record.version !== version) this.#earlier.set(name, { ...record, plan: failures.planOf(name) });
-      else if (record.source === undefined) this.#nameByCause.set(record.cause, name);
+      const record = existsSync(file) ? readCause(file) : undefined;
+      if (record?.version !== version) this.#earlier.add(name);
+      if (record === undefined) this.#bare.add(name);
+      else if (record.source === undefined) this.#causeByName.set(name, record.cause);
       else this.#anchored.set(name, { ...record.source, plan: failures.planOf(name) });
     }
   }
@@ -77,10 +82,11 @@ export class KnownCauses {
   /** The name of the directory that excuses the finding; undefined if its cause is new. */
   nameOf(finding: Finding): string | undefined {
     const [exact] = recordableCausesOf(finding).flatMap(
-      (cause) => [...this.#nameByCause].find(([recorded]) => fitsMasked(recorded, cause))?.[1] ?? [],
+      (cause) =>
+        [...this.#causeByName].find(([, recorded]) => fitsMasked(recorded, cause))?.[0] ??
+        (this.#bare.has(fileNameOf(cause)) ? fileNameOf(cause) : []),
     );
-    const name = exact ?? (finding.isVague ? undefined : this.#anchoredNameOf(finding));
-    return name ?? [...this.#earlier].find(([, record]) => excuses(record, finding))?.[0];
+    return exact ?? (finding.isVague ? undefined : this.#anchoredNameOf(finding));
   }
 
   #anchoredNameOf(finding: Finding): string | undefined {
@@ -134,6 +140,32 @@ export class KnownCauses {
       return patterns.length === 0 ? undefined : `mkdir -p ${directory} && cp -R ${patterns.join(" ")} ${directory}`;
     };
   }
+
+  /**
+   * Names each record of an earlier version that has excused none of these runs, with the new causes of the same check.
+   *
+   * @param outs as for {@link acceptCommands}
+   */
+  linesOfUnmatched(runs: readonly ListedRun[], outs: readonly string[]): string[] {
+    const causes = runs.flatMap(({ summary }) => summary.causes ?? []);
+    const fresh = [...new Map(causes.filter((it) => it.known === undefined).map((it) => [it.cause, it])).values()];
+    const acceptOf = this.acceptCommands(outs);
+    const unmatched = [...this.#earlier].filter((name) => !causes.some(({ known }) => known === name));
+    return unmatched.flatMap((name) => {
+      const recorded = this.#causeByName.get(name) ?? name;
+      const successors = fresh.flatMap((it) => {
+        const command = recorded.startsWith(it.check) ? acceptOf([it]) : undefined;
+        return command === undefined
+          ? []
+          : [...row("", `if it means "${it.cause}", accept that again:`), ...row("", command)];
+      });
+      const remedy = successors.length > 0 ? "" : "; if its failure still occurs, accept the new signature";
+      return [
+        ...row("record", `${this.#failures.directoryOf(name)} has an earlier format, and matches no failure${remedy}`),
+        ...successors,
+      ];
+    });
+  }
 }
 
 function withoutLines(finding: Finding): string {
@@ -161,14 +193,10 @@ const causeFileIn = (directory: string): string => join(directory, "cause.json")
 function readCause(file: string) {
   const record = readJsonFile(file);
   const fields = isRecord(record) && record["format"] === format ? record : undefined;
-  const { version: found, cause, example, source } = fields ?? {};
+  const { version: found, cause, source } = fields ?? {};
   const isReadable = found === 2 || found === 3 || found === 4 || found === version;
-  if (isReadable && typeof cause === "string" && (source === undefined || isAnchored(source))) {
-    if (found === version) return { version, cause, source } as const;
-    return found === 2
-      ? ({ version: 2, cause } as const)
-      : ({ version: found, cause, example: String(example) } as const);
-  }
+  if (isReadable && typeof cause === "string" && (source === undefined || isAnchored(source)))
+    return { version: found, cause, source };
   const problem =
     fields === undefined || isReadable
       ? "is not the file of a failure signature"

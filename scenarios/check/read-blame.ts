@@ -22,10 +22,7 @@ export function violationOfReplacedRead(found: ReplacedRead, decide: DecideKey):
   for (const suspect of candidates.toReversed()) {
     const [proof] = decide((it) => it === suspect).violations;
     if (proof === undefined) continue;
-    return {
-      ...violationOf(`${resultText(suspect)}, but ${proof.text}`, [...proof.calls, suspect.id], [suspect]),
-      formerCalls: [found.newest.op.id, read.id],
-    };
+    return violationOf(`${resultText(suspect)}, but ${proof.text}`, [...proof.calls, suspect.id], [suspect]);
   }
   return ofDisagreement(found, calls, decide);
 }

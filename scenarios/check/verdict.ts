@@ -32,8 +32,6 @@ export interface Violation extends BrokenRule, Pick<Anomaly, "cycle" | "argument
   readonly watches: readonly number[];
   /** For a wrong read without revisions: that read, or several reads of which at least one is wrong. */
   readonly suspects?: readonly number[];
-  /** The calls from which earlier releases took the faults of its cause. Absent: `calls`. */
-  readonly formerCalls?: readonly number[];
   /** The revision that is wrong, or that a watch missed. */
   readonly revision?: number;
   /** The position of the reply that shows it, among the replies of its watch. */

@@ -16,15 +16,15 @@ import { watchCircumstanceOf } from "./circumstances.ts";
 import { isOfClusterState, stateExplains } from "./cluster-state.ts";
 import { Consequences, continuesWatch } from "./consequences.ts";
 import { isOfDeviatingNode } from "./disagreements.ts";
-import { circumstancesIn } from "./fault-evidence.ts";
-import { formerHaltEvidenceOf, haltEvidenceOf, isSameHalt, traitsOfBusyLoop, wordsWith } from "./halts.ts";
+import { circumstancesOf, FaultEvidence } from "./fault-evidence.ts";
+import { haltEvidenceOf, isSameHalt, traitsOfBusyLoop, wordsWith } from "./halts.ts";
 import { mechanismOf } from "./mechanisms.ts";
 import { refusedWriteOf, refusedWriteTraits } from "./refused-writes.ts";
 import { harmsSameData } from "./same-harm.ts";
 import { type CheckedRun, type Evidence, type StoreFinding, storeFindingsOf } from "./store-findings.ts";
 import { type Traits, traitsOfText } from "./traits.ts";
 
-export interface Finding extends Evidence, Partial<Pick<StoreFinding, "recordedAs">> {
+export interface Finding extends Evidence {
   /** For example "watch: watch-gap of a slow watcher". */
   readonly cause: string;
   /** The cause of its origin. */
@@ -58,19 +58,16 @@ export const symptomOfCause = ({ check, position }: RunCause, { checks }: Checke
 export const causeTextOf = ({ check, violation, circumstance }: Evidence): string =>
   `${symptomOf(check, violation)} ${circumstance}`.trimEnd();
 
-/** The texts under which a record of version 4 or 5 excuses the finding. */
+/** The texts under which a record excuses the finding. */
 export function recordableCausesOf(finding: Finding): string[] {
-  const { cause, isVague, formerCircumstance, blockedCircumstance, violation } = finding;
-  const former = [formerCircumstance, blockedCircumstance].flatMap((circumstance) =>
-    circumstance === undefined || violation.isVague ? [] : causeTextOf({ ...finding, circumstance }),
-  );
+  const { cause, isVague, violation } = finding;
   const { trigger, complaint } = violation;
   const broader =
     trigger &&
     broaderTriggers[trigger]?.map((it) =>
       causeTextOf({ ...finding, violation: { ...violation, identity: `${complaint}, ${it}` } }),
     );
-  return isVague ? former : [...new Set([cause, ...former, ...(broader ?? [])])];
+  return isVague ? [] : [cause, ...(broader ?? [])];
 }
 
 /** All causes of a run, with their circumstances. The state of an operator's cluster comes first, then the stored data. */
@@ -218,22 +215,17 @@ function circumstanceOf(run: CheckedRun, check: string, violation: Violation): O
   if (
     run.checks.some((it) => it.name === check && findsHangs(it)) &&
     (check !== "final-reads" || lastCall === undefined)
-  ) {
-    const former = formerHaltEvidenceOf(run.history, violation);
-    const formerCircumstance = former.isVague ? undefined : former.circumstance;
-    return { ...haltEvidenceOf(run.history, violation), formerCircumstance, earlierCircumstance: "" };
-  }
+  )
+    return haltEvidenceOf(run.history, violation);
   if (check !== "final-reads" || lastCall === undefined) return { circumstance: "" };
   // Only one member lacks this write. Its fault is found in the same way as that of a lost write.
   const losses = { total: 1, isFirst: true, count: 1, lastCall };
-  const ofFaults = circumstancesIn(run.history)((faults) => faults.ofLosses({ ...violation, losses })?.faults ?? []);
+  const ofFaults = circumstancesOf(new FaultEvidence(run.history).ofLosses({ ...violation, losses })?.faults ?? []);
   const halt = haltEvidenceOf(run.history, violation);
-  const former = formerHaltEvidenceOf(run.history, violation).signs;
   return {
     ...ofFaults,
     ...(halt.signs !== undefined && { signs: halt.signs, traits: halt.traits, faults: undefined }),
     circumstance: wordsWith(halt, ofFaults.circumstance),
-    formerCircumstance: former === undefined ? ofFaults.formerCircumstance : `(${former})`,
   };
 }
 

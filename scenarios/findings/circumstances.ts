@@ -9,7 +9,7 @@ import type { CallEvent, HistoryEvent, Operation, ReturnEvent } from "../history
 import type { Plan } from "../plan/plan.ts";
 import type { StepPlan } from "../plan/step-plan.ts";
 import type { RunResult } from "../run.ts";
-import { asRecorded, type Crash, crashesIn, crashTextOf } from "./crashes.ts";
+import { type Crash, crashesIn, crashTextOf } from "./crashes.ts";
 
 export type FailedRun = Pick<RunResult, "history" | "situations"> & {
   /** Absent: no watcher is known to be slow. */
@@ -24,8 +24,8 @@ interface Call {
   to: number;
 }
 
-export const compactedRead = "after a writing transaction that read a compacted revision";
-export const deniedWrite = "after a write that a member denied";
+const compactedRead = "after a writing transaction that read a compacted revision";
+const deniedWrite = "after a write that a member denied";
 
 /** Damaged data shows only when it is read, which can be long after the crash that damaged it. */
 const dataRules = ["wrong-answer", "no-order", "lost-write", "replica-hash"];
@@ -78,28 +78,15 @@ export class StoreOnset {
 
   /** If both a crash and a write can explain the violation, it names both. Else the excuse of one would hide the other. */
   get mechanism(): string | undefined {
-    return this.#mechanismWith(this.crashes);
-  }
-
-  /** The mechanism in the records of earlier releases. */
-  get formerMechanism(): string | undefined {
-    return this.#mechanismWith(asRecorded(this.crashes));
-  }
-
-  #mechanismWith(crashes: readonly Crash[]): string | undefined {
-    return [crashTextOf(crashes), this.splitWrite].filter((it) => it !== undefined).join(" and ") || undefined;
+    return [crashTextOf(this.crashes), this.splitWrite].filter((it) => it !== undefined).join(" and ") || undefined;
   }
 
   get circumstance(): string {
-    return this.circumstanceWith(this.mechanism);
-  }
-
-  circumstanceWith(mechanism: string | undefined): string {
     const { rule, calls, expected } = this.violation;
     const last = this.#calls.findLast(({ call }) => calls.includes(call.id));
     const subject = rule === "wrong-answer" ? last?.call.operation.op : undefined;
     const wanted = expected && `(expected ${withoutValues(expected.replace(/".*/s, "a key"))})`;
-    return [subject && `to a ${subject}`, mechanism ?? wanted].filter(Boolean).join(" ");
+    return [subject && `to a ${subject}`, this.mechanism ?? wanted].filter(Boolean).join(" ");
   }
 
   /** Whether these calls span a moment of this part. @param lasts the part has no end */

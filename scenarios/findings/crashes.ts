@@ -3,7 +3,6 @@
  */
 
 import type { FaultEvent, HistoryEvent, IncarnationEvent } from "../history/history.ts";
-import { simulatesOwnCore } from "../history/tested.ts";
 import { traitsOfFault } from "../plan/faults.ts";
 
 export interface Crash {
@@ -14,8 +13,6 @@ export interface Crash {
   /** Only together with the other faults of its moment has it hit all members. */
   readonly isJoint?: true;
   readonly powerLoss?: true | undefined;
-  /** The simulator of Faultline's core has made it. */
-  readonly isOfCore?: boolean;
   readonly followsDefragment?: boolean;
   readonly interruptsCompaction?: boolean;
 }
@@ -43,8 +40,7 @@ const isDefragmentEndedBy = (crash: FaultEvent | undefined, { fault, result, atM
   crash !== undefined && fault === "defragment" && result === "done" && atMs - crash.atMs < sameMomentMs;
 
 export function crashesIn(history: readonly HistoryEvent[]): Crash[] {
-  const meta = history.find((event) => event.type === "meta");
-  const [size, isOfCore] = [meta?.members?.length, meta !== undefined && simulatesOwnCore(meta)];
+  const size = history.find((event) => event.type === "meta")?.members?.length;
   const extentOf = (isAll: boolean): Crash["extent"] =>
     size === 1 ? "the only member" : isAll ? "all members" : "one of several members";
   const crashes: Crash[] = [];
@@ -62,7 +58,7 @@ export function crashesIn(history: readonly HistoryEvent[]): Crash[] {
       const { powerLoss, fault, members = [] } = event;
       const extent = extentOf(fault === "killAll" || members.length === size);
       const interruptsCompaction = compaction !== undefined;
-      crashes.push({ position, event, extent, powerLoss, isOfCore, followsDefragment, interruptsCompaction });
+      crashes.push({ position, event, extent, powerLoss, followsDefragment, interruptsCompaction });
       compaction = undefined;
     }
     const last = crashes.at(-1);
@@ -91,11 +87,3 @@ function downTogetherWith(crash: Crash, crashes: readonly Crash[], history: read
       .some((it) => it.type === "life" && it.event === "started");
   return new Set(crashes.filter(isTogether).flatMap(({ event }) => (event.type === "fault" ? event.members : [])));
 }
-
-/** The crashes as the records of earlier releases name them. Those take each fault alone, and know no power loss of the core. */
-export const asRecorded = (crashes: readonly Crash[]): Crash[] =>
-  crashes.map((crash) => ({
-    ...crash,
-    ...(crash.isJoint && { extent: "one of several members" }),
-    ...(crash.isOfCore && { powerLoss: undefined }),
-  }));

@@ -9,7 +9,7 @@ import { madeFaults } from "../history/made-faults.ts";
 import { answerWrote, compareText } from "../history/operations.ts";
 import { faultTable, isFaultName, traitsOfFault } from "../plan/faults.ts";
 import { operationsIn } from "./circumstances.ts";
-import { asRecorded, type Crash, crashesIn, crashTextOf } from "./crashes.ts";
+import { type Crash, crashesIn, crashTextOf } from "./crashes.ts";
 import { diskReplacements, type FaultPeriod, faultPeriodsOf } from "./fault-periods.ts";
 import { sightingsOf } from "./sightings.ts";
 
@@ -44,60 +44,50 @@ const wordsOfSteps: { readonly [blame: string]: string } = {
   damage: "after the damage of a disk",
 };
 
-/** The end of a cause, and the ends that its records can have, as in `Evidence`. */
+/** The end of a cause. */
 export interface Circumstances {
   readonly circumstance: string;
-  readonly earlierCircumstance?: string;
-  readonly formerCircumstance?: string;
   /** The parts of `circumstance`. */
   readonly faults?: readonly string[];
 }
 
-/** Returns a function that answers a question about the faults of a history by the rules of each version. */
-export function circumstancesIn(history: readonly HistoryEvent[]) {
-  const present = new FaultEvidence(history);
-  const [former, earlier] = [new FaultEvidence(history, "former"), new FaultEvidence(history, "earlier")];
-  return (question: (evidence: FaultEvidence) => readonly string[]): Circumstances => {
-    const faults = question(present);
-    return {
-      circumstance: faults.join(" and "),
-      formerCircumstance: question(former).join(" and "),
-      earlierCircumstance: question(earlier).join(" and "),
-      faults,
-    };
-  };
+export const circumstancesOf = (faults: readonly string[]): Circumstances => ({
+  circumstance: faults.join(" and "),
+  faults,
+});
+
+/** The ids of a call with a wrong answer, and of the last one with a right answer. */
+interface AnswerCalls {
+  readonly right: number | undefined;
+  readonly wrong: number | undefined;
 }
 
 /** The times of the calls of a history, and its faults. */
 export class FaultEvidence {
-  /** It follows the rules of an earlier release. */
-  readonly isOfRecords: boolean;
   readonly #history: readonly HistoryEvent[];
   readonly #calledMs = new Map<number | undefined, number>();
   readonly #returnedMs = new Map<number | undefined, number>();
   readonly #crashes: readonly Crash[];
   readonly #wipingCrashes: readonly Crash[];
+  /** No cause names these slowdowns. */
+  readonly #blamelessPeriods: readonly FaultPeriod[];
   readonly #periods: readonly FaultPeriod[];
   readonly #steps: readonly { readonly atMs: number; readonly words: string }[];
 
-  /**
-   * @param rules "former" also names slowdowns, takes each kill alone, and ignores the reads of a lost write.
-   * "earlier", which version 3 had, even names a fault that lasts for the whole
-   * run, and only crashes after the last lost write
-   */
-  constructor(history: readonly HistoryEvent[], rules: "present" | "former" | "earlier" = "present") {
+  constructor(history: readonly HistoryEvent[]) {
     for (const event of history) {
       if (event.type === "call") this.#calledMs.set(event.id, event.atMs);
       else if (event.type === "return") this.#returnedMs.set(event.id, event.atMs);
     }
-    this.isOfRecords = rules !== "present";
     this.#history = history;
-    this.#crashes = this.isOfRecords ? asRecorded(crashesIn(history)) : crashesIn(history);
-    this.#wipingCrashes = rules === "earlier" ? [] : wipingCrashesOf(history, this.#crashes);
-    const periods = faultPeriodsOf(history).filter(
-      ({ name }) => isFaultName(name) && !(rules === "present" && traitsOfFault(name)?.blame === "none"),
+    this.#crashes = crashesIn(history);
+    this.#wipingCrashes = wipingCrashesOf(history, this.#crashes);
+    const periods = withoutConditions(
+      history,
+      faultPeriodsOf(history).filter(({ name }) => isFaultName(name)),
     );
-    this.#periods = rules === "earlier" ? periods : withoutConditions(history, periods);
+    this.#blamelessPeriods = periods.filter(({ name }) => traitsOfFault(name)?.blame === "none");
+    this.#periods = periods.filter((period) => !this.#blamelessPeriods.includes(period));
     this.#steps = history.flatMap((event) => {
       if (event.type !== "fault" || event.result !== "done") return [];
       const words = wordsOfSteps[traitsOfFault(event.fault)?.blame ?? "none"];
@@ -124,7 +114,7 @@ export class FaultEvidence {
     const keptMs = this.#returnedMs.get(losses.keptCall) ?? Number.POSITIVE_INFINITY;
     const toMs = Math.max(keptMs, lastMs + lagMs);
     const near = this.#crashes.filter(({ event: { atMs } }) => fromMs <= atMs && atMs <= toMs);
-    const crashes = this.isOfRecords || near.length === 0 ? near : this.#fittingReads(near, losses.lastCall);
+    const crashes = near.length === 0 ? near : this.#fittingReads(near, losses.lastCall);
     const wiping = this.#wipingCrashes.find(({ event: { atMs } }) => firstMs <= atMs && atMs <= toMs);
     if (wiping !== undefined)
       return { firstMs, lastMs, during: [], crashes: [wiping], next: undefined, faults: listed(this.wipe) };
@@ -137,8 +127,7 @@ export class FaultEvidence {
       });
     // The answer to a write can arrive just after the repair of its fault. That fault counts only if no other fits.
     const atAnswer = periodsSince(firstMs);
-    const during =
-      this.isOfRecords || atAnswer.length > 0 ? atAnswer : periodsSince(this.#calledMs.get(first) ?? firstMs);
+    const during = atAnswer.length > 0 ? atAnswer : periodsSince(this.#calledMs.get(first) ?? firstMs);
     const isSurvived = (period: FaultPeriod): boolean => near.some(({ event }) => event.atMs === period.fromMs);
     const follows = (period: FaultPeriod): boolean =>
       fromMs <= period.fromMs && period.fromMs <= keptMs && !isSurvived(period);
@@ -201,28 +190,41 @@ export class FaultEvidence {
     return possible.some(isInTime) ? possible.filter(isInTime) : possible;
   }
 
-  /**
-   * The faults behind a wrong answer: a crash since the last right one, or else the latest fault.
-   *
-   * @param calls the ids of those two calls
-   */
-  ofAnswer(calls: { readonly right: number | undefined; readonly wrong: number | undefined }): string[] {
-    const calledMs = this.#calledMs.get(calls.wrong) ?? 0;
-    const toMs = this.#returnedMs.get(calls.wrong) ?? calledMs;
+  #timesOf({ right, wrong }: AnswerCalls) {
+    const calledMs = this.#calledMs.get(wrong) ?? 0;
+    return { rightMs: this.#calledMs.get(right) ?? calledMs, calledMs, toMs: this.#returnedMs.get(wrong) ?? calledMs };
+  }
+
+  /** Whether a wrong answer follows a crash or an operation since the last right one, or any recent fault, even a slowdown. */
+  followsFault(calls: AnswerCalls): boolean {
+    const { rightMs, calledMs, toMs } = this.#timesOf(calls);
+    const moments = [...this.#crashes.map(({ event }) => event), ...this.#steps];
+    return (
+      moments.some(({ atMs }) => rightMs <= atMs && atMs <= toMs) ||
+      [...this.#periods, ...this.#blamelessPeriods].some((period) => isRecent(period, calledMs, toMs))
+    );
+  }
+
+  /** The faults behind a wrong answer: a crash since the last right one, or else the latest fault. */
+  ofAnswer(calls: AnswerCalls): string[] {
+    const { rightMs, calledMs, toMs } = this.#timesOf(calls);
     const crashesSince = (ms: number): Crash[] =>
       this.#crashes.filter(({ event }) => ms <= event.atMs && event.atMs <= toMs);
-    const rightMs = this.#calledMs.get(calls.right) ?? calledMs;
     if (crashesSince(rightMs).some((crash) => this.#wipingCrashes.includes(crash))) return listed(this.wipe);
     const since = listed(crashTextOf(crashesSince(rightMs)), ...this.#stepsBetween(rightMs, toMs));
     // The last of the final reads comes long after any fault, because they wait for the missing write.
     const latest =
-      this.#periods.findLast((period) => period.fromMs <= toMs && calledMs <= period.toMs + recoveryMs) ??
-      this.#periods.findLast((period) => !this.isOfRecords && period.fromMs <= rightMs && rightMs <= period.toMs);
+      this.#periods.findLast((period) => isRecent(period, calledMs, toMs)) ??
+      this.#periods.findLast((period) => period.fromMs <= rightMs && rightMs <= period.toMs);
     if (since.length > 0 || latest === undefined) return since;
     const ended = isOutage(latest) ? crashTextOf(crashesSince(latest.fromMs)) : undefined;
     return [ended ?? `${calledMs <= latest.toMs ? "during" : "after"} ${kindOf(latest)}`];
   }
 }
+
+/** Whether the fault lasts during a call, or has ended shortly before it. */
+const isRecent = ({ fromMs, toMs }: FaultPeriod, calledMs: number, returnedMs: number): boolean =>
+  fromMs <= returnedMs && calledMs <= toMs + recoveryMs;
 
 const listed = (...words: readonly (string | undefined)[]): string[] =>
   [...new Set(words)].filter((it) => it !== undefined);

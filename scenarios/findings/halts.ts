@@ -15,8 +15,6 @@ import type { Traits } from "./traits.ts";
 
 export interface HaltEvidence {
   readonly circumstance: string;
-  /** See `Evidence`. */
-  readonly blockedCircumstance?: string;
   /** The part of the circumstance that the nodes show. */
   readonly shown: string | undefined;
   /** The same without routine errors. The violations of one halt share it. */
@@ -46,7 +44,7 @@ export function haltEvidenceOf(history: readonly HistoryEvent[], violation: Viol
   if (!isRefusedAtOnce(history, violation)) return whole;
   // No call waits for a blocked function then, so the error names the halt.
   const refused = evidenceWithBlocked(history, { ...violation, blockedIn: [], othersBlockedIn: [] });
-  return refused.isVague || whole.isVague ? whole : { ...refused, blockedCircumstance: whole.circumstance };
+  return refused.isVague || whole.isVague ? whole : refused;
 }
 
 /** A slower refusal may follow a wait inside the server. */
@@ -84,10 +82,6 @@ function evidenceWithBlocked(history: readonly HistoryEvent[], violation: Violat
   const strong = evidenceWith(withoutReactions(errors, history), history, violation);
   return strong.isVague ? { ...evidenceWith(errors, history, violation), haltSigns: strong.haltSigns } : strong;
 }
-
-/** The evidence that earlier releases have recorded. It has every error since the last write at its node. */
-export const formerHaltEvidenceOf = (history: readonly HistoryEvent[], violation: Violation): HaltEvidence =>
-  evidenceOfAll(errorsSinceWrites(history, violation), history, violation);
 
 /** Returns the end of a cause that otherwise names faults. Signs replace those words, but routine errors only add to them. */
 export function wordsWith({ shown, signs }: HaltEvidence, ofFaults: string): string {

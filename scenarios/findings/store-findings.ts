@@ -14,7 +14,7 @@ import { conditions } from "../workload/conditions/conditions.ts";
 import { storeWorkloads } from "../workload/index.ts";
 import { type FailedRun, StoreOnset, type WatchCircumstance } from "./circumstances.ts";
 import { disagreementEvidenceOf, isOfDeviatingNode } from "./disagreements.ts";
-import { type Circumstances, circumstancesIn, FaultEvidence, type LossEvidence } from "./fault-evidence.ts";
+import { type Circumstances, circumstancesOf, FaultEvidence, type LossEvidence } from "./fault-evidence.ts";
 import { refusedWriteOf, refusedWriteTraits } from "./refused-writes.ts";
 import type { Traits } from "./traits.ts";
 
@@ -24,12 +24,6 @@ export interface Evidence {
   readonly violation: Violation;
   /** The end of the cause. May be empty. */
   readonly circumstance: string;
-  /** The circumstance that version 3 of the recorded causes had. Absent: the same. */
-  readonly earlierCircumstance?: string | undefined;
-  /** Another circumstance that a record of version 4 or 5 can have for the same violation. */
-  readonly formerCircumstance?: string | undefined;
-  /** For a halt that refuses all calls: the circumstance with the blocked functions, which such a record can have too. */
-  readonly blockedCircumstance?: string;
   /** What the run shows about a halt or a loss of all data. Findings with the same signs are reported together. */
   readonly signs?: string | undefined;
   /** Set for a halt: each error that is not routine, and each function in which a node is blocked. */
@@ -46,11 +40,6 @@ export interface Evidence {
 }
 
 export interface StoreFinding extends Evidence {
-  /**
-   * The violations that earlier releases may have recorded for the same bug. They gave a run one cause for all three
-   * checks, and took its circumstance from the {@link StoreOnset}.
-   */
-  readonly recordedAs: readonly { readonly check: string; readonly onset: StoreOnset }[];
   /** Absent for a store without revisions. */
   readonly onset?: StoreOnset;
   /** Set if the violation proves that stored data is wrong. A single wrong answer does not. */
@@ -86,57 +75,29 @@ function episodesOf(run: CheckedRun, check = "durable"): readonly Violation[] {
 
 /** Lost writes come first. */
 function findingsByTimes(run: CheckedRun): StoreFinding[] {
-  const ask = circumstancesWithWipeIn(run);
-  const recorded = (check: string, violations: readonly Violation[]): StoreFinding["recordedAs"] =>
-    violations.map((violation) => ({ check, onset: new StoreOnset(run, violation) }));
-  const own = (check: string, violation: Violation, words: Circumstances): StoreFinding => {
-    return { check, violation, ...words, recordedAs: recorded(check, [violation]) };
+  const evidence = new FaultEvidence(run.history);
+  const own = (check: string, violation: Violation, faults: readonly string[]): StoreFinding => {
+    return { check, violation, ...circumstancesWithWipe(evidence, faults) };
   };
   const wrong = violationsOf(run, "linearizable");
   const stale = wrong.filter(({ rule }) => rule === "stale-read");
-  const staleAs = recorded(
-    "linearizable",
-    stale.map((violation) => ({ ...violation, rule: "no-order" })),
-  );
-  const circumstances = stale.map((violation) => ({ violation, ...ofLastCalls(ask, violation) }));
   // If reads are stale without a fault, then no fault is evidence for a mechanism.
-  const needsFault = circumstances.every(followsFault);
+  const withoutFault = stale.filter((it) => !evidence.followsFault(lastCallsOf(it)));
   const lost = lossChecks.flatMap((check) =>
-    episodesOf(run, check).map((violation) =>
-      own(
-        check,
-        violation,
-        ask((faults) => faultsOfLoss(run, violation, faults.ofLosses(violation))),
-      ),
-    ),
+    episodesOf(run, check).map((it) => own(check, it, faultsOfLoss(run, it, evidence.ofLosses(it)))),
   );
   const answers = [
     ...wrong
       .filter((violation) => !stale.includes(violation))
-      .map((it) =>
-        own(
-          "linearizable",
-          it,
-          ask((faults) => faults.ofAnswer({ right: it.calls[0], wrong: it.calls.at(-1) })),
-        ),
-      )
+      .map((it) => own("linearizable", it, evidence.ofAnswer({ right: it.calls[0], wrong: it.calls.at(-1) })))
       // Lost writes cause wrong answers too. Their excuse must not cover a store that only gives wrong answers.
       .map((it) =>
-        episodesOf(run).length === 0
-          ? it
-          : {
-              ...it,
-              circumstance: besideLosses(it.circumstance),
-              formerCircumstance: besideLosses(it.formerCircumstance ?? it.circumstance),
-              faults: undefined,
-            },
+        episodesOf(run).length === 0 ? it : { ...it, circumstance: besideLosses(it.circumstance), faults: undefined },
       )
-      .map((it) => (refusedWriteOf(run.history, it.violation) ? withoutFaults(it, "of a refused write") : it))
-      // An earlier release may have recorded one of the stale reads under the same rule.
-      .map((finding) => (stale.length === 0 ? finding : { ...finding, recordedAs: [] })),
-    ...circumstances
-      .filter((it) => needsFault || !followsFault(it))
-      .map((evidence) => ({ check: "linearizable", ...evidence, recordedAs: staleAs })),
+      .map((it) => (refusedWriteOf(run.history, it.violation) ? withoutFaults(it, "of a refused write") : it)),
+    ...(withoutFault.length > 0 ? withoutFault : stale).map((it) =>
+      own("linearizable", it, evidence.ofAnswer(lastCallsOf(it))),
+    ),
   ];
   const reads = answers.map((finding): StoreFinding => {
     const origin = lossShownBy(run, finding.violation, lost);
@@ -148,11 +109,13 @@ function findingsByTimes(run: CheckedRun): StoreFinding[] {
     ...violationsOf(run, "convergence")
       .filter(({ rule }) => rule === "replicas-differ")
       .slice(0, 1)
-      .map((violation) => own("convergence", violation, ofDifference(run, violation))),
+      .map((violation) => ({ check: "convergence", violation, ...ofDifference(run, violation) })),
     ...violationsOf(run, "replicas")
       .slice(0, 1)
-      .map((violation) => own("replicas", violation, { circumstance: "" })),
-    ...storeWorkloads.flatMap(({ name }) => findingsOfWorkload(run, name, ask)).map((it) => afterReads(run, it, reads)),
+      .map((violation) => ({ check: "replicas", violation, circumstance: "" })),
+    ...storeWorkloads
+      .flatMap(({ name }) => findingsOfWorkload(run, name, evidence))
+      .map((it) => afterReads(run, it, reads)),
   ];
 }
 
@@ -192,9 +155,6 @@ const withoutFaults = (finding: StoreFinding, circumstance = ""): StoreFinding =
   traits: refusedWriteTraits,
 });
 
-/** A slowdown counts here, so that its stale reads do not hide those after other faults. */
-const followsFault = ({ formerCircumstance }: Circumstances): boolean => formerCircumstance !== "";
-
 const besideLosses = (circumstance: string): string => `${circumstance} beside lost writes`.trim();
 
 /** Returns the loss that explains a wrong read. That read has the same key and answer as the final read of a lost write. */
@@ -222,58 +182,37 @@ export const keyAndAnswerOf = ({ history }: FailedRun, id: number | undefined): 
  * A wrong item stays in its list and shows again after other faults, so only the first violation of a rule is evidence.
  * Its fault lies between the last of its other calls and its read.
  */
-function findingsOfWorkload(run: CheckedRun, check: string, ask: Ask): StoreFinding[] {
+function findingsOfWorkload(run: CheckedRun, check: string, evidence: FaultEvidence): StoreFinding[] {
   const kinds = groupMap(violationsOf(run, check), ({ rule, place }) => `${rule} ${place}`);
   return [...kinds.values()].map(([violation]) => {
     // Concurrency alone causes an anomaly that a weaker level allows, so a fault near it is no evidence.
-    const words: Circumstances = violation.levels?.meets.length ? { circumstance: "" } : ofLastCalls(ask, violation);
-    const finding = { check, violation, ...words, recordedAs: [] };
+    const words = violation.levels?.meets.length
+      ? { circumstance: "" }
+      : circumstancesWithWipe(evidence, evidence.ofAnswer(lastCallsOf(violation)));
+    const finding = { check, violation, ...words };
     if (violation.rule === "refused-item") return withoutFaults(finding);
-    if (check !== conditions.name) return finding;
-    return {
-      ...finding,
-      ...disagreementEvidenceOf(run.history, violation),
-      formerCircumstance: words.formerCircumstance ?? words.circumstance,
-    };
+    return check === conditions.name ? { ...finding, ...disagreementEvidenceOf(run.history, violation) } : finding;
   });
 }
-
-type Ask = ReturnType<typeof circumstancesIn>;
 
 /** The findings whose first fault is the kind of crash that has emptied the store get the same signs. */
-function circumstancesWithWipeIn({ history }: CheckedRun): Ask {
-  const [ask, { wipe }] = [circumstancesIn(history), new FaultEvidence(history)];
-  return (question): Circumstances & Pick<Evidence, "signs"> => {
-    const answer = ask(question);
-    return wipe !== undefined && answer.faults?.[0] === wipe
-      ? { ...answer, signs: `all data is lost ${wipe}` }
-      : answer;
-  };
-}
-
-const ofLastCalls = (ask: Ask, { calls, formerCalls = calls }: Violation): Circumstances =>
-  ask((faults) => {
-    const named = faults.isOfRecords ? formerCalls : calls;
-    return faults.ofAnswer({ right: named.at(-2), wrong: named.at(-1) });
-  });
-
-const wordsOf = (circumstance: string, recorded: string): Circumstances => ({
-  circumstance,
-  formerCircumstance: recorded,
-  earlierCircumstance: recorded,
+const circumstancesWithWipe = ({ wipe }: FaultEvidence, faults: readonly string[]) => ({
+  ...circumstancesOf(faults),
+  ...(wipe !== undefined && faults[0] === wipe && { signs: `all data is lost ${wipe}` }),
 });
+
+const lastCallsOf = ({ calls }: Violation) => ({ right: calls.at(-2), wrong: calls.at(-1) });
 
 function findingsByRevisions(run: CheckedRun): StoreFinding[] {
   const own = (check: string, violation: Violation): StoreFinding => {
     const onset = new StoreOnset(run, violation);
     const damage = damageRules.includes(violation.rule) && { damage: onset };
-    const words = wordsOf(onset.circumstance, onset.circumstanceWith(onset.formerMechanism));
-    return { check, violation, ...words, onset, recordedAs: [{ check, onset }], ...damage };
+    return { check, violation, circumstance: onset.circumstance, onset, ...damage };
   };
   const wrong = violationsOf(run, "linearizable").map((violation) => own("linearizable", violation));
   const replicas = violationsOf(run, "replicas");
   const diverged = replicas.find(({ rule }) => rule === "replica-hash");
-  const ask = circumstancesIn(run.history);
+  const evidence = new FaultEvidence(run.history);
   // Members that differ until the end contradict each other again and again, whatever faults follow.
   const lost = episodesOf(run)
     .slice(0, diverged === undefined ? undefined : 1)
@@ -283,13 +222,9 @@ function findingsByRevisions(run: CheckedRun): StoreFinding[] {
         (other) => isSameLoss(finding, other) || (diverged !== undefined && other.damage !== undefined),
       );
       if (same !== undefined) return showing(finding, same, diverged !== undefined);
-      const words = ask((evidence) => {
-        const { during = [], faults = [] } = evidence.ofLosses(violation) ?? {};
-        if (during.length > 0 && diverged === undefined) return faults;
-        const { circumstance, formerCircumstance = circumstance } = finding;
-        return [evidence.isOfRecords ? formerCircumstance : circumstance];
-      });
-      return { ...finding, ...words };
+      const { during = [], faults = [] } = evidence.ofLosses(violation) ?? {};
+      const words = during.length > 0 && diverged === undefined ? faults : [finding.circumstance];
+      return { ...finding, ...circumstancesOf(words) };
     });
   const damaged = [...wrong, ...lost].find(({ damage }) => damage !== undefined);
   const different = [diverged ?? replicas[0]].flatMap((violation) => (violation ? own("replicas", violation) : []));
@@ -315,11 +250,8 @@ function isSameLoss(lost: StoreFinding, other: StoreFinding): boolean {
  * @param lasts the members differ until the end
  */
 function showing(finding: StoreFinding, origin: StoreFinding, lasts: boolean): StoreFinding {
-  const { mechanism = "", formerMechanism = "" } = origin.recordedAs[0]?.onset ?? {};
-  const { circumstance, earlierCircumstance, formerCircumstance } =
-    origin.check === "linearizable" ? wordsOf(mechanism, formerMechanism) : origin;
+  const circumstance = origin.check === "linearizable" ? (origin.onset?.mechanism ?? "") : origin.circumstance;
   const { rule, calls } = finding.violation;
   const follows = origin.damage !== undefined && (rule === "replica-hash" || origin.damage.meets(calls, lasts));
-  const recordedAs = [...finding.recordedAs, ...origin.recordedAs];
-  return { ...finding, circumstance, earlierCircumstance, formerCircumstance, recordedAs, ...(follows && { origin }) };
+  return { ...finding, circumstance, ...(follows && { origin }) };
 }

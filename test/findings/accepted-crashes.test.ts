@@ -3,7 +3,7 @@
  */
 import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { describe, expect, test } from "vitest";
+import { expect, test } from "vitest";
 import { KnownCauses } from "../../reports/files/known-causes.ts";
 import { KnownFailures } from "../../reports/files/known-failures.ts";
 import { resultOf } from "../../scenarios/check/verdict.ts";
@@ -79,39 +79,13 @@ test.for<[string, Exit, { readonly [line: string]: number }]>([
   );
 });
 
-describe("a record of version 4", () => {
-  /** The release with that version has written them for the recorded logs. */
+test("a released record of version 4 excuses a crash only if that still has its text", () => {
   const records: { readonly [log: string]: object } = JSON.parse(
     readFileSync(join(import.meta.dirname, "released/version-4.json"), "utf8"),
   );
-
-  function excuses(record: object | undefined, finding: Finding): boolean {
+  const areExcused = Object.entries(records).map(([name, record]) => {
     const files = { "known/a/plan.json": serialisePlan(quietPlan([])), "known/a/cause.json": JSON.stringify(record) };
-    return open(temporaryFolder(files)).nameOf(finding) !== undefined;
-  }
-
-  test.for(Object.keys(records))("still excuses %s, and no other crash", (name) => {
-    const logs = [recordedLog(name), ["panic: other"]];
-    expect(logs.map((log) => excuses(records[name], crashOf(log)))).toEqual([true, false]);
+    return [name, open(temporaryFolder(files)).nameOf(crashOf(recordedLog(name))) !== undefined];
   });
-
-  test.for([
-    ["loaded the index", signalIn("SIGABRT", "load")],
-    [
-      "SIGFPE: the end of kv, by the instruction at N for the address N; loaded the index",
-      { ...signalIn("SIGFPE", "load"), program: "kv", fault: { instructionAt: 1, address: 1 } },
-    ],
-  ] as const)("with %j still excuses its signal", ([words, end]) => {
-    const record = { format: "faultline-cause", version: 4, cause: `members-stay-up: ${words}`, example: "" };
-    expect(excuses(record, crashOf(["loaded the index"], end))).toBe(true);
-  });
-
-  test.for([
-    ["c-assert", "n == 0", "n == 1"],
-    ["java-main", "lookup", "append"],
-    ["python-thread", "compact", "append"],
-    ["rust-main", "kv.rs", "log.rs"],
-  ] as const)("of %s does not excuse the log in which %j is %j", ([name, from, to]) => {
-    expect(excuses(records[name], crashOf(recordedLog(name).map((line) => line.replace(from, to))))).toBe(false);
-  });
+  expect(Object.fromEntries(areExcused)).toEqual({ "c-assert": false, "c-free": true });
 });

@@ -7,7 +7,6 @@ import { join } from "node:path";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { causesOf } from "../../reports/explain/campaign/causes.ts";
 import { linesOfCause } from "../../reports/explain/campaign/entry-text.ts";
-import { excuses } from "../../reports/files/earlier-causes.ts";
 import { KnownCauses } from "../../reports/files/known-causes.ts";
 import { KnownFailures } from "../../reports/files/known-failures.ts";
 import { summaryOf } from "../../reports/files/run-directory.ts";
@@ -16,7 +15,6 @@ import { crashViolation } from "../../scenarios/drive/logs/crash-log.ts";
 import { causeOf, type Finding, findingsOf, focusedOn, toldCausesOf } from "../../scenarios/findings/causes.ts";
 import type { HistoryEvent, Operation } from "../../scenarios/history/history.ts";
 import { upgradedEvent } from "../../scenarios/history/upgrade.ts";
-import type { Fault } from "../../scenarios/plan/faults.ts";
 import { serialisePlan } from "../../scenarios/plan/plan-format.ts";
 import { syntheticRun } from "../reports/synthetic.ts";
 import { quietPlan } from "../sim/quiet-plan.ts";
@@ -62,23 +60,19 @@ const findingsIn = (history: readonly HistoryEvent[], ...checks: CheckResult[]) 
 const causesIn = (history: readonly HistoryEvent[], ...checks: CheckResult[]): string[] =>
   findingsIn(history, ...checks).map(({ cause }) => cause);
 
-const mechanisms: [string, string, HistoryEvent[]][] = [
-  ["after a crash of one of several members", "", [fault("kill")]],
-  ["after a crash of one of several members", "", [ended]],
-  ["after a power loss of one of several members", "", [fault("kill", "power lost: n1")]],
-  ["after a crash during a compaction", "", [compact, fault("kill")]],
-  ["after a crash that followed a defragmentation", "", [fault("defragment"), fault("kill")]],
-  ["after a crash that followed a defragmentation", "", [fault("kill"), fault("defragment")]],
-  [
-    "after a writing transaction that read a compacted revision",
-    "with writing transactions that read old revisions",
-    oldRead(6),
-  ],
-  ["after a write that a member denied", "with changing rights", denied],
+const mechanisms: [string, HistoryEvent[]][] = [
+  ["after a crash of one of several members", [fault("kill")]],
+  ["after a crash of one of several members", [ended]],
+  ["after a power loss of one of several members", [fault("kill", "power lost: n1")]],
+  ["after a crash during a compaction", [compact, fault("kill")]],
+  ["after a crash that followed a defragmentation", [fault("defragment"), fault("kill")]],
+  ["after a crash that followed a defragmentation", [fault("kill"), fault("defragment")]],
+  ["after a writing transaction that read a compacted revision", oldRead(6)],
+  ["after a write that a member denied", denied],
 ];
 
 describe("a wrong store", () => {
-  test.each(mechanisms)("has the evidence '%s' only if it lies after the last right puts", (words, _old, events) => {
+  test.each(mechanisms)("has the evidence '%s' only if it lies after the last right puts", (words, events) => {
     const plain = "linearizable: revision-claimed-twice";
     expect(causesIn([...rightPuts, ...events, ...collision], twice)).toEqual([`${plain} ${words}`]);
     expect(causesIn([...events, ...rightPuts, ...collision], twice)).toEqual([plain]);
@@ -356,18 +350,14 @@ test("crashes that differ only in numbers and paths have the same cause, in ever
   expect(causeOf({ checks: [asserted] })).toBe("invariants: assertion: an index grows");
 });
 
-test("a recovered panic has the place of its origin, and its cause of version 2 still excuses it", () => {
+test("a recovered panic has the place of its origin", () => {
   const frames = ["zap.Panic(0x1)", "panic({0x1, 0x2})", "mvcc.put(0x1)"].flatMap((it) => [it, "\ta.go:1"]);
   const log = ["panic: runtime error: nil [recovered]", "", "goroutine 7 [running]:", ...frames, ""];
   const findings = findingsIn(
     [],
     violated("members-stay-up", crashViolation("n1", { status: { type: "code", code: 2 }, endedAtMs: 0 }, log)),
   );
-  const causeAt = (place: string) => `members-stay-up: panic: runtime error: nil [recovered] at ${place}`;
-  const record = { version: 2, cause: causeAt("zap.Panic"), plan: quietPlan([]) } as const;
-  expect(findings.map((it) => [it.cause, excuses(record, it)])).toEqual([
-    [causeAt("mvcc.put (a.go:1)").replace(" [recovered]", ""), true],
-  ]);
+  expect(findings.map((it) => it.cause)).toEqual(["members-stay-up: panic: runtime error: nil at mvcc.put (a.go:1)"]);
 });
 
 test.each([
@@ -421,82 +411,16 @@ describe("known causes", () => {
     expect(areKnown(path, findings)).toEqual([true, true, true, true]);
   });
 
-  test.each(mechanisms)("of version 1 excuse a wrong store %s, but only with that evidence", (words, old, events) => {
-    const path = directoryWith(`store-wrong-${(old || words).replaceAll(" ", "-")}`);
-    const histories = [
-      [...rightPuts, ...events, ...collision],
-      [...events, ...rightPuts, ...collision],
-    ];
-    expect(
-      areKnown(
-        path,
-        histories.flatMap((history) => findingsIn(history, twice)),
-      ),
-    ).toEqual([true, false]);
-  });
-
-  test("of version 1 excuse no lost write, and no crash in a certain function", () => {
-    const path = directoryWith("store-wrong-after-a-crash-of-one-of-several-members", "members-stay-up-nil-pointer");
-    const nil = violated("members-stay-up", { rule: "members-stay-up", message: "nil pointer", place: "main.apply" });
-    const findings = findingsIn([...rightPuts, fault("kill"), ...collision], twice, lost, nil);
-    expect(areKnown(path, findings)).toEqual([true, false, false]);
-  });
-
-  /** A directory as version 2 wrote it. */
-  function recordedWith(cause: string, ...faults: Fault[]): string {
-    const path = directoryWith("old");
-    const planned = faults.map((fault) => ({ atMs: 100, fault }));
-    writeFileSync(join(path, "old", "plan.json"), serialisePlan({ ...plan, faults: planned }));
-    writeFileSync(
-      join(path, "old", "cause.json"),
-      JSON.stringify({ format: "faultline-cause", version: 2, cause, example: "" }),
-    );
-    return path;
-  }
-
-  test("of version 2 excuse their watches", () => {
-    const path = recordedWith("watch: watch-gap before a progress notification");
+  test("of version 1 excuse the cause that their directory names", () => {
+    const path = directoryWith("watch-watch-gap-before-a-progress-notification", "watch-lost-events");
     expect(areKnown(path, findingsIn([compact], gaps))).toEqual([true, false, false, false]);
   });
 
-  test("of version 2 excuse the other checks that show the same damage, but a stale read excuses none", () => {
-    const history = [...rightPuts, fault("kill"), ...collision];
-    const after = "after a crash of one of several members";
-    const ofTwice = recordedWith(`linearizable: revision-claimed-twice ${after}`);
-    expect(areKnown(ofTwice, findingsIn(history, twice, lost, hashes))).toEqual([true, true, true]);
-    const stale = violated("linearizable", { rule: "real-time", calls: [14, 21], revision: 14 });
-    const ofStale = recordedWith(`linearizable: real-time ${after}`);
-    expect(areKnown(ofStale, findingsIn(history, stale, lost, hashes))).toEqual([true, false, false]);
-  });
-
-  test("of version 2 tell a crash of one member from that of all by their plan", () => {
-    const cause = "linearizable: revision-claimed-twice after a crash of one of several members";
-    const findings = ["kill", "killAll"].flatMap((name) =>
-      findingsIn([...rightPuts, fault(name), ...collision], twice),
-    );
-    const ofOne = recordedWith(cause, { fault: "kill", target: "leader", powerLoss: false });
-    const ofAll = recordedWith(cause, { fault: "killAll", powerLoss: false });
-    expect([areKnown(ofOne, findings), areKnown(ofAll, findings)]).toEqual([
-      [true, false],
-      [false, true],
-    ]);
-  });
-
-  test("of a denied write excuse no wrong store that a crash can explain", () => {
-    const findings = findingsIn([...rightPuts, ...denied, fault("kill"), ...collision], twice);
-    const path = recordedWith("linearizable: revision-claimed-twice after a write that a member denied");
-    expect(areKnown(path, findings)).toEqual([false]);
-  });
-
-  test("of version 1 excuse their watches and crashes", () => {
-    const path = directoryWith(
-      "watch-progress-out-of-order-with-events",
-      "watch-lost-delete-at-the-compaction-revision",
-      "watch-progress-before-the-start-revision",
-      "members-stay-up-panic-failed-to-recover-v3-backend-N",
-    );
-    const findings = findingsIn([compact], gaps, crash("panic: failed to recover v3 backend 17"));
-    expect(areKnown(path, findings)).toEqual([true, true, true, false, true]);
+  test.each([2, 3, 4])("of version %i excuse the cause with their text", (version) => {
+    const path = directoryWith("old");
+    const cause = "watch: watch-gap before a progress notification";
+    writeFileSync(join(path, "old", "cause.json"), JSON.stringify({ format: "faultline-cause", version, cause }));
+    expect(areKnown(path, findingsIn([compact], gaps))).toEqual([true, false, false, false]);
   });
 
   test.each([

@@ -1,7 +1,6 @@
 /*
  * The causes of halts and of broken conditions.
  */
-import { join } from "node:path";
 import { expect, test } from "vitest";
 import { causesOf } from "../../reports/explain/campaign/causes.ts";
 import { KnownCauses } from "../../reports/files/known-causes.ts";
@@ -14,7 +13,6 @@ import { acknowledgedWritesOf } from "../../scenarios/findings/halts.ts";
 import type { CheckedRun } from "../../scenarios/findings/store-findings.ts";
 import type { HistoryEvent, Operation, OperationAnswer } from "../../scenarios/history/history.ts";
 import { unreported } from "../../scenarios/history/operations.ts";
-import { serialisePlan } from "../../scenarios/plan/plan-format.ts";
 import { temporaryFolder } from "../kit/temporary-folder.ts";
 import { quietPlan } from "../sim/quiet-plan.ts";
 import { listedRun } from "./listed-run.ts";
@@ -168,18 +166,11 @@ test("the harms of a cause include those that follow from another harm", () => {
   expect(harmsOf("loss", [causes])).toEqual(["read", "deviation"]);
 });
 
-test.each([
-  ["progress: no-progress (the log says: heartbeat failed; log not found)", halt(reaction, lasting)],
-  ["progress: no-progress (the log says: nothing to snapshot)", halt(survived)],
-  ["progress: no-progress (the log says: log not found)", halt({ ...lasting, firstMs: 0 })],
-  ["conditions: nodes-disagree at state", disagreement("n2", lasting)],
-])("the released cause %s stays accepted, and hides no silent halt", (cause, run) => {
-  for (const version of [4, 5]) {
-    const record = JSON.stringify({ format: "faultline-cause", version, cause, example: "" });
-    const path = temporaryFolder({ "known/a/plan.json": serialisePlan(quietPlan([])), "known/a/cause.json": record });
-    const known = new KnownCauses(new KnownFailures(join(path, "known")), join(path, "out"));
-    expect([run, halt()].map((it) => known.nameOf(firstOf(it)))).toEqual(["a", undefined]);
-  }
+test("an accepted halt hides no silent one", () => {
+  const [failures, finding] = [new KnownFailures(temporaryFolder(), "--excuse"), firstOf(halt(lasting))];
+  new KnownCauses(failures, temporaryFolder()).offer(finding, quietPlan([]));
+  const known = new KnownCauses(failures, temporaryFolder());
+  expect([finding, firstOf(halt())].map((it) => known.nameOf(it) !== undefined)).toEqual([true, false]);
 });
 
 test("the errors that a restart after the healing causes are no sign of a disagreement", () => {
@@ -240,11 +231,3 @@ test.each([
     expect(firstOf(refusing(error, afterMs, more)).cause).toBe(cause);
   },
 );
-
-test("the released signature of a halt that refuses each call still matches", () => {
-  const cause = "progress: no-progress (writes fail with: busy; blocked in main.await)";
-  const finding = firstOf(refusing("busy", 2));
-  const failures = new KnownFailures(temporaryFolder(), "--excuse");
-  new KnownCauses(failures, temporaryFolder()).offer({ ...finding, cause }, quietPlan([]));
-  expect([new KnownCauses(failures, temporaryFolder()).nameOf(finding)]).toEqual(failures.names());
-});

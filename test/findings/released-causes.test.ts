@@ -7,7 +7,6 @@ import { expect, test } from "vitest";
 import { KnownCauses } from "../../reports/files/known-causes.ts";
 import { KnownFailures } from "../../reports/files/known-failures.ts";
 import { type CheckResult, resultOf } from "../../scenarios/check/verdict.ts";
-import { Assertions } from "../../scenarios/drive/assertions.ts";
 import { crashViolation } from "../../scenarios/drive/logs/crash-log.ts";
 import { findingsOf, recordableCausesOf } from "../../scenarios/findings/causes.ts";
 import { serialisePlan } from "../../scenarios/plan/plan-format.ts";
@@ -28,25 +27,12 @@ function acceptedBy(name: string, ...checks: readonly CheckResult[]): boolean[] 
 const crash = (...log: readonly string[]) =>
   resultOf("members-stay-up", [crashViolation("n1", { status: { type: "code", code: 1 }, endedAtMs: 0 }, log)], 1, "");
 
-test("a released assertion stays accepted after an edit, and hides no other of its line", () => {
-  const assertions = new Assertions();
-  const assertion = { kind: "Always", condition: false, details: "", file: "example.com/kv/modes.go" } as const;
-  assertions.note("n1", { ...assertion, message: "invariant 1", line: 31 });
-  assertions.note("n1", { ...assertion, message: "invariant 2", line: 30 });
-  expect(acceptedBy("invariant-1", ...assertions.checks)).toEqual([true, false]);
+test("a released crash opens, but does not match, because its cause now has its error", () => {
+  const lines = ["error: the port for metrics is in use", "server stopped"];
+  expect(acceptedBy("port-error", crash(...lines.map((text) => `2026/01/01 00:00:01 ${text}`)))).toEqual([false]);
 });
 
-test("a released crash stays accepted, although its cause now has its error", () => {
-  const lines = ["error: the port for metrics is in use", "server stopped"].map(
-    (text) => `2026/01/01 00:00:01 ${text}`,
-  );
-  expect([acceptedBy("port-error", crash(...lines)), acceptedBy("port-error", crash("panic: other"))]).toEqual([
-    [true],
-    [false],
-  ]);
-});
-
-test("a released leak stays accepted with the sockets that it holds, and hides no leak of another rate", () => {
+test("a released leak stays accepted, and hides no other", () => {
   const node = { name: "n1", isOwn: () => true };
   const leak = (kind: Holding["kind"], place: string, count: number) => {
     const goroutine = { state: "select", frames: [], creator: { function: place, file: "a.go", line: 1 } };
@@ -65,7 +51,7 @@ test("a released leak stays accepted with the sockets that it holds, and hides n
     leak("goroutine", "main.leakOnPut", 171),
     leak("socket", "port 80", 312),
   ];
-  expect(acceptedBy("leak", resultOf("leaks", violationsOf(leaks), 1, ""))).toEqual([true, false, true]);
+  expect(acceptedBy("leak", resultOf("leaks", violationsOf(leaks), 1, ""))).toEqual([true, false, false]);
 });
 
 test("a cause that other bugs can have too is not recorded, and the command says why", () => {

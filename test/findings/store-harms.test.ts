@@ -14,7 +14,7 @@ import { KnownCauses } from "../../reports/files/known-causes.ts";
 import { KnownFailures } from "../../reports/files/known-failures.ts";
 import { causeSection } from "../../reports/page/overview-causes.ts";
 import { compareAndSet, compareAndSetAnswer, foundAnswer } from "../../scenarios/check/formats/foreign.ts";
-import { findingsOf, recordableCausesOf, sameBugIn } from "../../scenarios/findings/causes.ts";
+import { findingsOf, sameBugIn } from "../../scenarios/findings/causes.ts";
 import { judge } from "../../scenarios/findings/judgement.ts";
 import type { HistoryEvent, Operation, OperationAnswer } from "../../scenarios/history/history.ts";
 import { unreported } from "../../scenarios/history/operations.ts";
@@ -241,31 +241,24 @@ const withManyCuts = (history: Store): Store =>
 test.each([
   ["durable: lost-write", store().keeps().loses().killEach().keeps()],
   ["linearizable: stale-read", withManyCuts(store().put("a").put("b").killEach()).get("a")],
-])("%s after a power loss of each node at once names all, and its earlier record still matches", (rule, history) => {
+])("%s after a power loss of each node at once names all", (rule, history) => {
   const { findings, told } = history.end();
   const { steps } = told ?? expect.unreachable();
   const cause = `${rule} after a power loss of all members`;
-  expect(findings.flatMap(recordableCausesOf)).toEqual([cause, `${rule} after a power loss of one of several members`]);
+  expect(findings.map((it) => it.cause)).toEqual([cause]);
   expect(causeMistakesOf(cause, steps, members.length)).toEqual([]);
   expect(steps.filter(({ text }) => text.includes("started again"))).toHaveLength(3);
 });
 
 test.each([
-  ["has survived", store().keeps().put("a").crashAll().get("a").keeps().killAll(), "power loss of all", "crash of all"],
-  [
-    "was lost before",
-    store().keeps().put("a").killOne().get(undefined).killAll(),
-    "power loss of one of several",
-    "power loss of all",
-  ],
-])("a loss is not blamed on a crash that the write %s", (_case, history, crash, recorded) => {
+  ["has survived", store().keeps().put("a").crashAll().get("a").keeps().killAll(), "power loss of all"],
+  ["was lost before", store().keeps().put("a").killOne().get(undefined).killAll(), "power loss of one of several"],
+])("a loss is not blamed on a crash that the write %s", (_case, history, crash) => {
   const findings = history
     .finds(undefined)
     .end()
     .findings.filter(({ check }) => check === "durable");
-  expect(findings.flatMap(recordableCausesOf)).toEqual(
-    [crash, recorded].map((it) => `durable: lost-write after a ${it} members`),
-  );
+  expect(findings.map((it) => it.cause)).toEqual([`durable: lost-write after a ${crash} members`]);
 });
 
 test.each([
@@ -295,20 +288,26 @@ test.each([
   expect([told?.name, told?.origin]).toEqual(["stale read", undefined]);
 });
 
-test("a power loss of Faultline's simulated core is named so, and its earlier record as a crash still matches", () => {
+test("a power loss of Faultline's simulated core is named so", () => {
   const { history, checks } = store().keeps().loses().killAll().end();
   const ofCore = history.map((it) =>
     it.type === "meta" ? ({ ...it, world: "sim", target: "faultline" } as const) : it,
   );
-  expect(findingsOf({ history: ofCore, checks }).flatMap(recordableCausesOf)).toEqual(
-    ["power loss", "crash"].map((it) => `durable: lost-write after a ${it} of all members`),
-  );
+  expect(findingsOf({ history: ofCore, checks }).map((it) => it.cause)).toEqual([
+    "durable: lost-write after a power loss of all members",
+  ]);
 });
 
-test("a record that names a slow disk still excuses its loss", () => {
-  expect(store().keeps().slowDisk().loses().killAll().end().findings.flatMap(recordableCausesOf)).toContain(
-    "durable: lost-write during a fault of a disk and after a power loss of all members",
-  );
+test("a stale read during a slowdown does not hide those after other faults", () => {
+  const slowed = store().slowDisk().put("a").put("b").get("a");
+  expect(
+    slowed
+      .put("c")
+      .killAll()
+      .get("b")
+      .end()
+      .causes.filter((it) => it.startsWith("linearizable")),
+  ).toEqual(["linearizable: stale-read", "linearizable: stale-read after a power loss of all members"]);
 });
 
 test("a stale read after another fault is the same bug only if it concerns the same writes", () => {
@@ -432,14 +431,11 @@ test("a stale read with revisions does not hide a later wrong answer", () => {
   ]);
 });
 
-test.each([
-  [2, "linearizable: no-order after a power loss of one of several members"],
-  [3, "linearizable: stale-read after a power loss of all members"],
-])("a stale read that version %i has recorded excuses no lost write and no lost update", (version, cause) => {
-  const plan = { ...quietPlan([]), faults: [{ atMs: 100, fault: { fault: "killAll", powerLoss: true } }] } as const;
+test("an accepted stale read excuses no lost write and no lost update", () => {
+  const cause = "linearizable: stale-read after a power loss of all members";
   const path = temporaryFolder({
-    "known/stale/plan.json": serialisePlan(plan),
-    "known/stale/cause.json": JSON.stringify({ format: "faultline-cause", version, cause, example: "" }),
+    "known/stale/plan.json": serialisePlan(quietPlan([])),
+    "known/stale/cause.json": JSON.stringify({ format: "faultline-cause", version: 3, cause, example: "" }),
   });
   const known = new KnownCauses(new KnownFailures(join(path, "known")), join(path, "out"));
   const newIn = (history: Store): string[] =>

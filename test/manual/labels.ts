@@ -84,6 +84,7 @@ export const labelMeanings: { readonly [Name in Label]: string } = {
   problem: "A reason other than a violation why the command has not passed.",
   node: "The state of one of [your own nodes](your-nodes.md) after a drill.",
   "must run": "A command that such a drill has left to you.",
+  record: "An accepted signature that [matches no failure](ci.md#accept-a-failure).",
   refused: "A signature that is too vague to [be accepted](ci.md#accept-a-failure).",
   plan: "The file of a shrunk plan.",
   shard: "The file of this [shard](ci.md#shards), which `merge` reads.",

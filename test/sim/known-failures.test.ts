@@ -130,21 +130,23 @@ test("a cause fails sim --excuse once, and then neither sim nor the merge of its
   expect((await sim("--excuse", causes)).code).toBe(1);
 });
 
-test("an excused run in which no call was answered is unknown", async () => {
-  const { causes, out, sim } = excusing(failingScenario);
-  await sim();
-  // Only the files of earlier releases excuse a silent cluster.
-  for (const [name, cause] of ["final-reads: final-read-missing", "progress: no-progress"].entries()) {
-    cpSync(join(out, "mine-1", "plan.json"), join(causes, `${name}`, "plan.json"));
-    writeFileSync(
-      join(causes, `${name}`, "cause.json"),
-      JSON.stringify({ format: "faultline-cause", version: 3, cause }),
-    );
-  }
-  expect(await sim("--excuse", causes)).toMatchObject({
-    code: 1,
-    stderr: expect.stringMatching(/^problem .*its unknown check linearizable: no call was answered.*\nunknown /m),
-  });
+test("a record of an earlier format that matches nothing is named, with the command that accepts its failure again", async () => {
+  const { causes, out, sim } = excusing();
+  await sim("--excuse", causes);
+  const [name = ""] = readdirSync(causes);
+  const file = join(causes, name, "cause.json");
+  const { format, cause } = JSON.parse(readFileSync(file, "utf8"));
+  writeFileSync(file, JSON.stringify({ format, version: 3, cause }));
+  expect(await sim("--accepted", causes)).toMatchObject({ code: 0, stderr: expect.not.stringMatching(/^record /m) });
+
+  writeFileSync(file, JSON.stringify({ format, version: 3, cause: `${cause} in other words` }));
+  const named = /^record .* has an earlier format, and matches no failure\n +if it means .*\n +(mkdir .*)/m;
+  await sim("--accepted", causes, "--shard", "1/1");
+  expect((await printedBy(() => run(["merge", out, "--accepted", causes, "--out", out]))).stdout).toMatch(named);
+  const { code, stderr } = await sim("--accepted", causes);
+  expect(code).toBe(1);
+  execSync(named.exec(stderr)?.[1] ?? expect.unreachable(stderr));
+  expect((await sim("--accepted", causes)).code).toBe(0);
 });
 
 test.each(["--known", "--excuse"])("a violation is told although %s is on a full disk", async (flag) => {

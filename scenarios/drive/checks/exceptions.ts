@@ -12,7 +12,7 @@ import { isVagueAt, placeOf, placeText } from "../../log/places.ts";
 import { withoutPrefixes } from "../../log/prefixes.ts";
 import { followsPanic, isInterruption } from "../../log/runtimes/expected.ts";
 import type { Exception } from "../../log/runtimes/runtime.ts";
-import { earlierSignatureOf, signatureText, wordsOfEntries } from "../../log/signature.ts";
+import { signatureText, wordsOfEntries } from "../../log/signature.ts";
 import type { NodeEvent } from "../events.ts";
 import { doubtOfError } from "../excuses/allowed-errors.ts";
 import { type Evidence, evidenceOf } from "../excuses/evidence.ts";
@@ -220,11 +220,7 @@ function deedOf({ kind, ends }: Exception): string {
 function violationOf({ node, entry, atMs }: Logged): Violation {
   const { exception } = entry;
   const place = placeOf(exception);
-  const signature = {
-    words: wordsOfEntries([entry]),
-    place,
-    earlier: earlierSignatureOf({ reason: entry, others: [] }),
-  };
+  const signature = { words: wordsOfEntries([entry]), place };
   const stack = stackOf(entry);
   const when = atMs === undefined ? "" : ` after ${Math.round(atMs)} ms`;
   const where = place.length === 0 ? "" : ` in ${placeText(place)}`;

@@ -11,7 +11,7 @@ import { codeFrameText, isHelper, isVagueAt, type Place, placeOf, placeText } fr
 import { withoutPrefixes } from "../../log/prefixes.ts";
 import { followsPanic } from "../../log/runtimes/expected.ts";
 import type { CodeFrame } from "../../log/runtimes/runtime.ts";
-import { type EarlierSignature, earlierSignatureOf, signatureText, wordsOfEntries } from "../../log/signature.ts";
+import { signatureText, wordsOfEntries } from "../../log/signature.ts";
 import { isAssertionLine } from "../assertions.ts";
 import { isBug } from "../excuses/excuse.ts";
 import { type Exit, isSignal, type StackFrame, statusText } from "../exit.ts";
@@ -62,8 +62,7 @@ export function crashViolation(
   const place = placeOfEnd(end, reason);
   const unexplained = place.length === 0 ? `${how} without a logged reason` : how;
   const words = reason === undefined ? unexplained : wordsOfEntries(reasons);
-  const earlier = earlierSignatureOfEnd(end, log);
-  const signature = { words, place, ...(earlier && { earlier }) };
+  const signature = { words, place };
   const isVague = reason === undefined ? place.length === 0 : reason.exception && isVagueAt(place, reason.exception);
   const who = end.isChild ? `the child process ${end.program} of ${member}` : member;
   const where = place.length === 0 ? "" : ` in ${placeText(place)}`;
@@ -82,13 +81,6 @@ export function crashViolation(
     ...(isVague && { isVague }),
     ...(stack && { stack }),
   };
-}
-
-/** Version 4 of cause.json found the fault of a native process in this line of its log. */
-function earlierSignatureOfEnd({ status, program, fault }: Exit, log: readonly string[]): EarlierSignature | undefined {
-  const line = `${statusText(status)}: the end of ${program}, by the instruction at 0 for the address 0`;
-  const found = endReasonOf(entriesIn(fault === undefined ? log : [...log, line]));
-  return found && earlierSignatureOf(found);
 }
 
 /** A process ends within this time after its last words, unless it shuts down in order. */
@@ -194,7 +186,7 @@ export function stackOf({ lines, stack }: LogEntry): string | undefined {
 const plainFailure = /^(panic:|fatal error:|faultline:|flag provided but |flag needs |invalid value |[A-Z]\w*Error: )/;
 const jsonFailure = /^\{"level":"(panic|fatal)"/;
 
-/** The last panic or fatal line, or else the last line. The causes of earlier releases consist of these two fields. */
+/** The last panic or fatal line, or else the last line. */
 function lastWordsOf(log: readonly string[]): Pick<Violation, "message" | "place"> {
   const isFailure = (line: string): boolean => plainFailure.test(line.trim()) || jsonFailure.test(line.trim());
   // Go indents the panics of deferred functions, which only follow from the first one.
@@ -209,7 +201,7 @@ function lastWordsOf(log: readonly string[]): Pick<Violation, "message" | "place
 }
 
 /** The innermost function of a stack of Go that is not in its runtime. */
-export const failedFunctionOf = (stack: string): string | undefined =>
+const failedFunctionOf = (stack: string): string | undefined =>
   /^(?!runtime[./]|panic\()(?:\S*\/)?(\w+\.[^\s/]+)\([^()]*\)$/m.exec(stack)?.[1];
 
 const stackLinesMax = 60;
