@@ -37,7 +37,7 @@ export class WireConnection {
   #heldBytes = 0;
   #resumeWriter: (() => void) | undefined;
 
-  constructor(filterAnswer: (answer: Buffer) => Buffer) {
+  constructor() {
     this.dialler = new WireSocket({
       write: (piece: Buffer, _encoding, done) => {
         this.#pieces.push(piece);
@@ -48,8 +48,7 @@ export class WireConnection {
     });
     this.acceptor = new WireSocket({
       write: (piece: Buffer, _encoding, done) => {
-        const answer = filterAnswer(piece);
-        if (answer.length > 0 && !this.isStalled) this.dialler.receive(answer);
+        if (!this.isStalled) this.dialler.receive(piece);
         done();
       },
     });
@@ -84,8 +83,6 @@ export class WireConnection {
 export interface SlowWireOptions {
   readonly bytesPerSecond: number;
   readonly accept: (socket: Socket) => void;
-  /** Changes what the acceptor writes. */
-  readonly filterAnswer?: (answer: Buffer) => Buffer;
 }
 
 export class SlowWire {
@@ -101,7 +98,7 @@ export class SlowWire {
   }
 
   readonly connect: Connect = () => {
-    const connection = new WireConnection(this.#options.filterAnswer ?? ((answer) => answer));
+    const connection = new WireConnection();
     this.connections.push(connection);
     this.#options.accept(connection.acceptor as unknown as Socket);
     setTimeout(() => connection.dialler.emit("connect"), 1);

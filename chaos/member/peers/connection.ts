@@ -18,11 +18,6 @@ export interface ConnectionEvents {
 export const probeMs = 500;
 /** A probe follows after this many bytes of frames. */
 const bytesPerProbe = 64 * 1024;
-/**
- * A member of an earlier release does not report progress, so it is silent while a large frame arrives. This much of that
- * silence does not count: 1.5 MB take this long at 400 kbit/s.
- */
-const unreportedProgressMs = 30_000;
 
 export class PeerConnection {
   readonly socket: Socket;
@@ -36,7 +31,6 @@ export class PeerConnection {
   #probeAfterData = 0;
   #bytesSinceProbe = 0;
   #silentTicks = 0;
-  #reportsProgress = false;
 
   constructor(
     socket: Socket,
@@ -53,8 +47,7 @@ export class PeerConnection {
 
   /** Time without an answer. It is counted in ticks, so a pause of this process is not taken for silence of the other. */
   get silentMs(): number {
-    const isUnreported = this.isDelivering && this.#answers > 0 && !this.#reportsProgress;
-    return this.#silentTicks * probeMs - (isUnreported ? unreportedProgressMs : 0);
+    return this.#silentTicks * probeMs;
   }
 
   /** True while a large amount of written data has not arrived. */
@@ -95,7 +88,6 @@ export class PeerConnection {
     for (; piece[position] === probeAnswer || piece[position] === progressMark; position++) {
       // The mark takes back the answer before it.
       this.#answers += piece[position] === probeAnswer ? 1 : -1;
-      this.#reportsProgress ||= piece[position] === progressMark;
     }
     if (position === piece.length) this.#answered();
     else if (piece[position] === refused) this.#events.onRefusal(piece.toString("utf8", position + 1));

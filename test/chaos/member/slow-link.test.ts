@@ -4,7 +4,6 @@
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { silentLog } from "../../../chaos/member/log/log.ts";
 import { PeerNetwork } from "../../../chaos/member/network.ts";
-import { progressReport } from "../../../chaos/member/peers/stream.ts";
 import {
   clusterIdOf,
   decodePeerMessage,
@@ -63,15 +62,6 @@ test("a link that makes progress is kept, even if one message takes longer than 
   expect(statuses).toEqual([true]);
   expect(wire.connections).toHaveLength(2);
   expect(wire.passedBytes).toBeLessThan(2.01 * megabyte);
-});
-
-test("a slow link to a member of an earlier release, which reports no progress, is kept too", async () => {
-  const filterAnswer = (answer: Buffer): Buffer => (answer.equals(progressReport) ? Buffer.alloc(0) : answer);
-  const { sender, statuses, indexes } = await connect({ bytesPerSecond: 100_000, filterAnswer });
-  for (const index of [1, 2, 3, 4, 5, 6]) sender.send(append(index, megabyte));
-  await pass(61_000);
-  expect(indexes()).toEqual([1, 2, 3, 4, 5, 6]);
-  expect(statuses).toEqual([true]);
 });
 
 test("a heartbeat does not wait behind entries", async () => {
