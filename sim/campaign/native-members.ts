@@ -5,7 +5,6 @@
 
 import { existsSync, readFileSync } from "node:fs";
 import { basename, dirname, join, resolve } from "node:path";
-import { brotliDecompressSync } from "node:zlib";
 import { bundlePath, isCurrent } from "../../reports/cli/bundles.ts";
 import { UsageError } from "../../reports/exit-code.ts";
 import { nativeMemberTarget } from "../../scenarios/history/tested.ts";
@@ -50,7 +49,7 @@ function memberBuildOf(source: string): Build {
   requireNativeGuests("Faultline's member", "faultline");
   if (!isCurrent("etcd")) throw new UsageError("the bundle of Faultline's member is outdated: run npm run build");
   const isThisPackage = source === ownCommand;
-  const hash = installMember(isThisPackage ? readFileSync(bundlePath("etcd"), "utf8") : codeOfOtherMember(source));
+  const hash = installMember(readFileSync(isThisPackage ? bundlePath("etcd") : bundleOf(source), "utf8"));
   const loaded = loadedBy(memberCommandOf(hash), "Faultline's member");
   // The procedure `restore` runs this tool.
   const tool = { name: "etcdutl.cjs", hash: hashOf(readFileSync(bundlePath("etcdutl"), "utf8")) };
@@ -58,19 +57,10 @@ function memberBuildOf(source: string): Build {
   return { source, command: ownCommand, version: isThisPackage ? faultlineVersion : "unknown", hash, native };
 }
 
-/** Up to version 0.2.0, the package has a compressed bundle, which requires packed copies of its dependencies. */
-function codeOfOtherMember(script: string): string {
-  const path = bundleOf(script);
-  const bytes = path.endsWith(".br") ? brotliDecompressSync(readFileSync(path)) : readFileSync(path);
-  return bytes
-    .toString()
-    .replaceAll(/"\.\/packages\/([\w-]+)\.cjs"/g, (_all, name: string) => `"${name.replace("-", "/")}"`);
-}
-
 /** The bundle lies beside the script, or the script is the dist/chaos/etcd-command.js of another copy of Faultline. */
 function bundleOf(script: string): string {
-  const plain = [dirname(script), join(dirname(script), "../bundles")].map((folder) => bundlePath("etcd", folder));
-  const found = plain.flatMap((path) => [path, `${path}.br`]).find((path) => existsSync(path));
+  const paths = [dirname(script), join(dirname(script), "../bundles")].map((folder) => bundlePath("etcd", folder));
+  const found = paths.find((path) => existsSync(path));
   if (found !== undefined && existsSync(script)) return found;
   const problem = existsSync(script) ? "has no bundle etcd.cjs" : "does not exist";
   throw new UsageError(
