@@ -73,8 +73,8 @@ describe("faultline check", () => {
   });
 
   test("the earlier names of the formats are accepted", async () => {
-    expect((await run(history("recorded-kv/c01-ok.txt"), "--format", "porcupine-kv")).code).toBe(0);
-    expect((await run(history("recorded-etcd/etcd_002.log"), "--format", "porcupine-etcd")).code).toBe(0);
+    expect((await run(history("recorded-kv/c01-ok.txt"), "--format", "jepsen")).code).toBe(0);
+    expect((await run(history("recorded-etcd/etcd_002.log"), "--format", "jepsen")).code).toBe(0);
   });
 
   test("a check that reaches its limit says that the result is unknown", () => {

@@ -4,12 +4,7 @@
 import { createReadStream, existsSync, readdirSync, statSync } from "node:fs";
 import { basename, dirname, join, relative, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
-import {
-  type FormatName,
-  formatNamed,
-  formatNames,
-  type ParsedHistory,
-} from "../../../scenarios/check/formats/format.ts";
+import { type FormatName, formatNames, type ParsedHistory } from "../../../scenarios/check/formats/format.ts";
 import { missingIn } from "../../../scenarios/check/formats/missing.ts";
 import { HistoryParser, type ParseOptions } from "../../../scenarios/check/formats/parse.ts";
 import { RobustnessReport } from "../../../scenarios/check/formats/robustness.ts";
@@ -57,7 +52,7 @@ export async function readHistory(
 
 /** @throws UsageError when there is no such format */
 export function formatOf(name: string | undefined): FormatName | undefined {
-  const format = name === undefined ? undefined : formatNamed(name);
+  const format = formatNames.find((known) => known === name);
   if (name === undefined || format !== undefined) return format;
   throw new UsageError(`format ${name} does not exist; use one of ${formatNames.join(", ")}`);
 }

@@ -11,13 +11,6 @@ import type { Omission } from "../jepsen/omissions.ts";
 export type FormatName = "faultline" | "kv-jsonl" | "jepsen" | "etcd-robustness" | "calls";
 export const formatNames: readonly FormatName[] = ["faultline", "kv-jsonl", "jepsen", "etcd-robustness", "calls"];
 
-/** @returns undefined if there is no such format */
-export function formatNamed(name: string): FormatName | undefined {
-  // Earlier names of two variants.
-  if (name === "porcupine-etcd" || name === "porcupine-kv") return "jepsen";
-  return formatNames.find((known) => known === name);
-}
-
 export type ParsedHistory =
   | ({
       readonly type: "events";
