@@ -5,7 +5,8 @@
 import { existsSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { type AnyPlan, isStepPlan, parseAnyPlan } from "../../scenarios/plan/any-plan.ts";
-import type { RecordedRun } from "../../scenarios/plan/plan.ts";
+import type { Plan, RecordedRun } from "../../scenarios/plan/plan.ts";
+import { upgradedExcept } from "../../scenarios/plan/upgrade-names.ts";
 import { programScenario } from "../../scenarios/program/program-cluster.ts";
 import { UsageError } from "../exit-code.ts";
 import { targetWithoutSecrets } from "../secrets.ts";
@@ -45,7 +46,7 @@ export function readPlanFile(path: string, option = ""): PlanFile {
   const recorded = { ...(digest && { digest }), ...(projectFiles && { projectFiles }) };
   // The plan of an earlier release can have the value of a secret.
   const store = plan.store && foundStoreOf({ ...plan.store, target: targetWithoutSecrets(plan.store.target) }, file);
-  const folder = plan.folder && { ...plan.folder, target: targetWithoutSecrets(plan.folder.target) };
+  const folder = plan.folder && { ...plan.folder, target: upgradedTarget(plan.folder.target, plan) };
   return {
     plan: { ...plan, ...(store && { store }), ...(folder && { folder }) },
     file,
@@ -53,4 +54,9 @@ export function readPlanFile(path: string, option = ""): PlanFile {
     tool,
     node,
   };
+}
+
+function upgradedTarget(target: string, { members }: Pick<Plan, "members">): string {
+  const services = members.map(({ name }) => name);
+  return targetWithoutSecrets(target).replace(/(?<=[:,]except=)[^,]*/, (list) => upgradedExcept(list, services));
 }

@@ -18,6 +18,7 @@ import {
 } from "../../scenarios/folder/folder.ts";
 import { asProcessTypes, readProcfile } from "../../scenarios/folder/procfile.ts";
 import { readSettings } from "../../scenarios/folder/settings.ts";
+import { upgradedExcept } from "../../scenarios/plan/upgrade-names.ts";
 import { UsageError } from "../exit-code.ts";
 import { isExecutable, isReadable, mayAccess } from "../paths.ts";
 import { hideSecrets, secretsNamedIn } from "../secrets.ts";
@@ -119,10 +120,9 @@ export function readFolderWith(target: string, named: NamedServices, findCertifi
     );
   const commands = own.filter((name) => places?.[name] === undefined);
   if (commands.length === 0 && compose === undefined) refuseParentOfTests(path);
-  const read = readSettings(
-    named.given,
-    services.map(({ name }) => name),
-  );
+  const serviceNames = services.map(({ name }) => name);
+  const isTyped = /[:,]except=/.test(target);
+  const read = readSettings(isTyped ? named.given : upgradedSettings(named.given, serviceNames), serviceNames);
   if ("problem" in read) throw new UsageError(`${target}: ${read.problem}`);
   const variables = { ...named.variables, ...read.variables };
   requireExecutable(commands.map((name) => join(path, name)));
@@ -341,11 +341,15 @@ function givenSettings(
   const ofFile = lines.toSorted((a, b) => Number(a.name > b.name) - Number(a.name < b.name));
   const all = Object.fromEntries([...ofFile.map(({ name, value }) => [name, value]), ...Object.entries(typed)]);
   for (const { name, value, place } of lines.filter((line) => all[line.name] === line.value)) {
-    const alone = readSettings({ [name]: value }, services);
+    const alone = readSettings(upgradedSettings({ [name]: value }, services), services);
     if ("problem" in alone) throw new UsageError(`${place}: ${alone.problem}`);
   }
   return all;
 }
+
+/** The files that `crash` and `test` have kept have the spellings of their release. */
+const upgradedSettings = (given: { readonly [name: string]: string }, services: readonly string[]) =>
+  given["except"] === undefined ? given : { ...given, except: upgradedExcept(given["except"], services) };
 
 const providedVariable = /^(?:PATH|HOME|PWD|OLDPWD|USER|HOSTNAME|LANG|TZ|TEST_DIR|VIRTUAL_ENV|ANTITHESIS_\w+)$/;
 

@@ -98,7 +98,7 @@ const coveragePoint: Shape = (value, place) => {
 
 const timedFault = withExample(
   objectOf({ atMs: timeMs, fault: validatedInPlan }),
-  'at(2_000).kill("leader") for one fault, or faults(["partitions"]) for random ones',
+  'at(2_000).kill("leader") for one fault, or faults(["partition"]) for random ones',
 );
 const plannedFault: Shape = (value, place) => {
   if (isRecord(value) && typeof value["healAll"] === "function")

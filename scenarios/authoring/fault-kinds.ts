@@ -19,10 +19,7 @@ export type FaultGenerator = (context: GenerationContext) => readonly PlannedFau
 function classesOfKinds(names: readonly FaultKind[]): readonly FaultClass[] {
   requireShape(listOf(faultNameShape(classMenu)), names, "faults");
   if (names.length === 0) throw new TypeError(`faults: the list is empty; name some of ${classMenu.kinds.join(", ")}`);
-  // This released name also isolates some of the new leaders.
-  const classesOf = (name: FaultKind) =>
-    name === "leaderTransfers" ? [swarm.transfers] : kindsNamed(name, "scenario").flatMap(classesOfKind);
-  return [...new Set(names.flatMap(classesOf))];
+  return [...new Set(names.flatMap((name) => kindsNamed(name, "scenario").flatMap(classesOfKind)))];
 }
 
 const asRandom = (planned: PlannedFault): PlannedFault => ({ ...planned, isRandom: true });

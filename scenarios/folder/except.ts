@@ -4,7 +4,7 @@
  */
 
 import type { Untested } from "../findings/untested.ts";
-import { allKinds, type FaultMenu, faultNameShape, kindsNamed, kindsSpelledBy } from "../plan/fault-names.ts";
+import { allKinds, type FaultMenu, faultNameShape, kindsNamed } from "../plan/fault-names.ts";
 import type { CountedKind } from "../plan/fault-traits.ts";
 import { type PointFaultKind, pointFaultKinds } from "../plan/folder-plan.ts";
 import type { ValidationIssue } from "../shape.ts";
@@ -68,7 +68,7 @@ export function isExcepted(settings: Settings, kind: Exclusion, node?: string): 
   return settings.except.some((entry) => {
     const isOfNode = node !== undefined && entry.startsWith(`${node}.`);
     const name = isOfNode ? entry.slice(node.length + 1) : entry;
-    // A service can have the name of an alias, such as "partitions".
+    // A service can have the name of a fault, such as "stall".
     if (name !== kind && settings.services?.some((service) => service.name === entry)) return false;
     return name === kind || kindsNamed(name, "folder").some((it) => it === counted);
   });
@@ -95,8 +95,8 @@ export function exceptedGapsOf({ except, services = [] }: Settings, hasOutages: 
   const named = except.flatMap((entry) => {
     if (isService(entry)) return `of the service ${entry}`;
     const { prefix, name } = partsOf(entry);
-    const kinds = kindsSpelledBy(Object.entries(plainNames).find(([, plain]) => plain === name)?.[0] ?? name);
-    return kinds.length === 0 ? entry : kinds.map((kind) => prefix + kind);
+    const kind = Object.entries(plainNames).find(([, plain]) => plain === name)?.[0] ?? name;
+    return (kind === "clockJump" ? kindsNamed(kind, "folder") : [kind]).map((it) => prefix + it);
   });
   const implied = except.flatMap((entry) => {
     const { prefix, name } = partsOf(entry);

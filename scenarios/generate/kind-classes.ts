@@ -42,7 +42,7 @@ function staleSnapshots({ fromMs, untilMs }: Episode, { members }: GenerationCon
 
 const byHand = (how: string): string => `${how}, so plan it at a fixed time`;
 
-/** A text says why a kind has no class. The name of a class is that of its random stream, so never change it. */
+/** A text says why a kind has no class. */
 const table: { readonly [Kind in CountedKind]?: readonly FaultClass[] | string } = {
   kill: [swarm.kills],
   powerLoss: [swarm.powerLosses],

@@ -32,7 +32,6 @@ export function swarmOf(
   });
 }
 
-/** A context without an aim takes no random value for it, so its seeds keep their faults. */
 const aimOf = ({ aim, random }: GenerationContext): string | undefined =>
   aim !== undefined && withProbability(random, 70) ? aim : undefined;
 

@@ -1,57 +1,34 @@
 /*
  * Resolves the names with which users select or exclude faults. The name of a fault is its kind, which results count too.
- * Released versions had further names, and some of them mean different kinds in different places.
+ * A few further names stand for several kinds, and some kinds include others in one place.
  */
 import { describeValue, type Shape } from "../shape.ts";
 import { didYouMean, similarNames } from "../similar-names.ts";
+import { kindsOfFault } from "./counted-faults.ts";
 import { type CountedKind, kindMeanings } from "./fault-traits.ts";
 import { faultTable, isFaultName } from "./faults.ts";
 
 type Meanings = { readonly [name: string]: readonly CountedKind[] };
 
-/** Other spellings of kinds. They work in each place. */
-const spellings = {
-  partitions: ["partition"],
-  pauses: ["pause"],
-  stalls: ["stall"],
-  powerLosses: ["powerLoss"],
-  terminate: ["shutDown"],
-  oneWayCuts: ["cutOneWay"],
-  badLinks: ["slowLinks"],
-  cloggedLinks: ["clogLinks"],
-  lostReplies: ["lostReply"],
-  loseReply: ["lostReply"],
-  slowDisks: ["slowDisk"],
-  fullDisks: ["fullDisk"],
-  fillDisk: ["fullDisk"],
-  failedSyncs: ["failedSync"],
-  failSync: ["failedSync"],
-  failFile: ["failedWrite", "failedSync"],
-  failingDisk: ["failedWrite", "failedSync", "fullDisk"],
-  staleSnapshots: ["lostDisk"],
-  clockJump: ["clockAhead", "clockBack"],
-  clockJumps: ["clockAhead", "clockBack"],
-  leaderTransfers: ["transferLeader"],
-  compactions: ["compact"],
-  processCrashes: ["killProcess"],
-  processPauses: ["pauseProcess"],
-  slowClients: ["slowClient"],
-} as const satisfies Meanings;
-
 const plainPause = ["pause", "stall"] as const;
 const plainPartition = ["partition", "cutOneWay"] as const;
-const bothJumps = spellings.clockJump;
+const bothJumps = ["clockAhead", "clockBack"] as const;
 
-/** The released names that have a meaning of their own in one place. Never change a row. */
-const localNames = {
+/** The names that have a meaning of their own in one place. */
+export const localNames = {
   /** `faults()` in a scenario. */
-  scenario: { crashes: ["kill"] },
+  scenario: { clockJump: bothJumps },
   /** `simulate`, `faultPlan()` and `--faults`. */
   program: {
     crashes: ["kill", "powerLoss"],
     partitions: [...plainPartition, "cutOff", "disconnect"],
     criticalMoments: ["cutOff", "disconnect"],
-    stalls: ["stallProcess"],
+    clockJump: bothJumps,
+    clockJumps: bothJumps,
+    processCrashes: ["killProcess"],
+    processPauses: ["pauseProcess"],
+    slowClients: ["slowClient"],
+    slowDisks: ["slowDisk"],
   },
   /** `except` in a store file. A name without kinds stands only for the fault that has this name in plans. */
   store: {
@@ -60,7 +37,8 @@ const localNames = {
     partition: plainPartition,
     slowLinks: ["slowLinks", "clogLinks", "lagConnections"],
     clockJump: [...bothJumps, "clockDrift"],
-    ...{ shutDown: [], terminate: [], failSync: [], failFile: [] },
+    failingDisk: ["failedWrite", "failedSync", "fullDisk"],
+    shutDown: [],
   },
   /** The setting `except` of a test folder. */
   folder: {
@@ -69,34 +47,25 @@ const localNames = {
     partition: [...plainPartition, "peerPartition", "lostReply", "lateRequest"],
     failedWrite: ["failedWrite", "failedRead"],
     ...{ plainKill: ["kill"], plainPause, stall: plainPause, plainPartition, cutOneWay: plainPartition },
-    ...{ clockAhead: bothJumps, clockBack: bothJumps },
+    ...{ clockJump: bothJumps, clockAhead: bothJumps, clockBack: bothJumps },
   },
   /** `allow` in a nodes file. */
-  allow: {},
+  allow: { clockJump: bothJumps },
 } as const satisfies { readonly [place: string]: Meanings };
 
 /** Where a user writes the name of a fault. */
 export type Place = keyof typeof localNames;
-/** A kind of fault, or an alias. */
-export type NameIn<Where extends Place> = CountedKind | keyof typeof spellings | keyof (typeof localNames)[Where];
-
-/** For `faultline list faults` and the manual. */
-export const aliases: { readonly [Where in Place | "anywhere"]: Meanings } = { anywhere: spellings, ...localNames };
+/** A kind of fault, or a name of that place. */
+export type NameIn<Where extends Place> = CountedKind | keyof (typeof localNames)[Where];
 
 export const isKind = (name: string): name is CountedKind => Object.hasOwn(kindMeanings, name);
 export const allKinds: readonly CountedKind[] = Object.keys(kindMeanings).filter(isKind);
 
 const meaningIn = (names: Meanings, name: string) => (Object.hasOwn(names, name) ? names[name] : undefined);
 
-/** The kinds that a name spells, without those that it includes in one place. */
-export const kindsSpelledBy = (name: string): readonly CountedKind[] =>
-  meaningIn(spellings, name) ?? (isKind(name) ? [name] : []);
-
 /** Returns no kind for an unknown name. */
-export function kindsNamed(name: string, place: Place): readonly CountedKind[] {
-  const local = localNames[place];
-  return meaningIn(local, name) ?? kindsSpelledBy(name).flatMap((kind) => meaningIn(local, kind) ?? kind);
-}
+export const kindsNamed = (name: string, place: Place): readonly CountedKind[] =>
+  meaningIn(localNames[place], name) ?? (isKind(name) ? [name] : []);
 
 /** The name that results show for a fault of a plan. A fault whose kind depends on its values keeps its name. */
 export function shownNameOf(fault: string): string {
@@ -107,7 +76,11 @@ export function shownNameOf(fault: string): string {
 }
 
 /** For a fault that was not made, whose values are unknown: for example "failedWrite or failedSync". */
-export const kindsTextOf = (fault: string): string => kindsSpelledBy(shownNameOf(fault)).join(" or ") || fault;
+export function kindsTextOf(fault: string): string {
+  const shown = shownNameOf(fault);
+  if (isKind(shown)) return shown;
+  return (isFaultName(fault) && kindsOfFault(fault).join(" or ")) || fault;
+}
 
 /** The faults among which a user can choose in one place. */
 export interface FaultMenu {
@@ -166,9 +139,9 @@ export const faultNameShape =
     return { place, problem: `${shown} is no kind of fault`, remedy };
   };
 
-/** For a name that belongs to another place or to a single fault of plans, and for a misspelt alias. */
+/** For a name that belongs to another place or to a single fault of plans, and for a misspelt name of any place. */
 function kindsMeantBy(name: string): CountedKind[] {
-  const all = Object.values(aliases);
+  const all = Object.values<Meanings>(localNames);
   const isKnown = all.some((names) => Object.hasOwn(names, name));
   const [alias = name] =
     isKnown || similarNames(name, allKinds).length > 0 ? [] : similarNames(name, all.flatMap(Object.keys));

@@ -25,8 +25,8 @@ import type { ProgramFailure } from "./program-failure.ts";
 import { demandsOf, noDemands, type ProgramTally } from "./program-tally.ts";
 import type { Use } from "./rules/activity.ts";
 import type { ObserverSettings, Purpose } from "./run-observer.ts";
-import { basicFaultKinds, type ProgramFaultKind } from "./seeds/program-faults.ts";
-import { faultsOf, type PlanSettings, planOf, selectedFaultsOf, selectionOf } from "./seeds/seed-plans.ts";
+import type { ProgramFaultKind } from "./seeds/program-faults.ts";
+import { type PlanSettings, planOf, selectedFaultsOf, selectionOf } from "./seeds/seed-plans.ts";
 import { type Shrinker, shrinkExactly, shrinkQuickly } from "./shrink-failure.ts";
 import {
   type ErrorDescription,
@@ -46,11 +46,6 @@ export interface CampaignSettings extends PlanSettings {
   readonly isRepeat?: true;
   /** That run, if it is not a seed's. */
   readonly aimed?: AimedRunName;
-  /**
-   * True: each seed first runs with only the basic kinds. A regression test that names its seed and `"all"` thus keeps
-   * its faults, however many kinds `"all"` has. Further faults would change the timing, and mostly hide its bug.
-   */
-  readonly alsoRunsBasic: boolean;
   readonly checks: ProgramChecks;
   readonly observing: ObserverSettings;
 }
@@ -175,11 +170,7 @@ export class Campaign<Result> {
   }
 
   *#runSeed(seed: number): Runs<Result> {
-    const settings = this.#settings;
-    const basic = settings.alsoRunsBasic
-      ? yield* this.#run(seed, faultsOf({ ...settings, kinds: basicFaultKinds }, seed))
-      : undefined;
-    const trial = basic?.failure === undefined ? yield* this.#run(seed) : basic;
+    const trial = yield* this.#run(seed);
     for (const use of trial.observation.uses) this.#uses.add(use);
     yield* this.#finish(trial, undefined);
   }

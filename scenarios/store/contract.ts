@@ -1,6 +1,6 @@
 /*
- * Reads what a store file excludes and which limits it states. Only this file knows the switches of released versions:
- * all other code sees `except` and `limits`. A check needs no switch, because `except` takes each name of the table.
+ * Reads what a store file excludes and which limits it states. A check needs no switch, because `except` takes each
+ * name of the table.
  */
 import { budgetsCheck } from "../budget/excess.ts";
 import { budgetRanges } from "../budget/limits.ts";
@@ -16,16 +16,14 @@ import {
   describeValue,
   type Fields,
   isRecord,
-  listOf,
   objectOf,
   type Shape,
-  trueOrFalse,
   type ValidationIssue,
   wholeNumber,
 } from "../shape.ts";
-import type { ReleasedSwitches, Store, StoreFault, StoreLimits } from "./store.ts";
+import type { Store, StoreFault } from "./store.ts";
 
-/** The exceptions and limits of a store, whichever names its file uses. */
+/** The exceptions and limits of a store. */
 export type Contract = Pick<Store, "except" | "limits">;
 
 /** Several checks judge these parts of a load. See data-limits.ts. */
@@ -110,51 +108,15 @@ const limitsShape = objectOf({}, { ...times, silenceMs: milliseconds, ...growths
 export const contractFields: Fields = {
   except: exceptShape,
   limits: (value, place) => limitsShape(isRecord(value) ? definedOf(value) : value, place),
-  ...times,
-  valueBytesMax,
-  mayGrow: objectOf({}, growths),
-  needsAllNodes: trueOrFalse,
-  worksWhenIdle: trueOrFalse,
-  needsRestartAfterDiskError: trueOrFalse,
-  exceptFaults: listOf(faultNameShape(storeMenu)),
-} satisfies { readonly [Name in keyof Required<Contract & ReleasedSwitches>]: Shape };
+} satisfies { readonly [Name in keyof Required<Contract>]: Shape };
 
-/** The file must have the shape of `contractFields`. */
-export function contractOf(file: Contract & ReleasedSwitches): Required<Contract> {
-  const {
-    exceptFaults = [],
-    needsAllNodes,
-    worksWhenIdle,
-    needsRestartAfterDiskError,
-    except = {},
-    limits = {},
-  } = file;
-  return {
-    except: {
-      ...Object.fromEntries(exceptFaults.map((kind) => [kind, "exceptFaults names it"])),
-      ...(needsAllNodes && { failover: "needsAllNodes is true" }),
-      ...(worksWhenIdle && { idle: "worksWhenIdle is true" }),
-      ...(needsRestartAfterDiskError && { "disk-recovery": "needsRestartAfterDiskError is true" }),
-      ...definedOf(except),
-    },
-    limits: { ...releasedLimitsOf(file), ...definedOf(limits) },
-  };
-}
-
-const releasedLimitsOf = ({ startMs, callMs, stopMs, valueBytesMax, mayGrow }: ReleasedSwitches): StoreLimits =>
-  definedOf({ startMs, callMs, stopMs, valueBytesMax, ...mayGrow });
+/** Leaves out the entries that are undefined. The file must have the shape of `contractFields`. */
+export const contractOf = ({ except = {}, limits = {} }: Contract): Required<Contract> => ({
+  except: definedOf(except),
+  limits: definedOf(limits),
+});
 
 const definedOf = (fields: object) => Object.fromEntries(Object.entries(fields).filter(([, it]) => it !== undefined));
-
-/** Names a limit that the file gives twice, with different values. */
-export function contractProblemOf(file: Contract & ReleasedSwitches): string | undefined {
-  const stated = new Map(Object.entries(contractOf(file).limits));
-  const [name, value] = Object.entries(releasedLimitsOf(file)).find(([key, it]) => stated.get(key) !== it) ?? [];
-  return (
-    name &&
-    `store.limits.${name}: is ${stated.get(name)}, but the file also sets ${name} to ${value}; keep only the one in limits`
-  );
-}
 
 /** @param name of a check, of a part of one, or of a fault */
 export const excepts = ({ except }: Contract, name: string): boolean => except?.[name] !== undefined;

@@ -62,7 +62,7 @@ function* studyItems(world: StudiedWorld): Work<Study> {
   const first = stated === 0 ? undefined : yield* tryItem(world, stated);
   if (first === undefined || first.isKept) return { learned: {}, doubts: [] };
   const usual = stated > usualItemBytes ? yield* tryItem(world, usualItemBytes) : first;
-  const { damagedItem } = store.limitsOnlyKeys || first.damagedItem === undefined ? usual : first;
+  const { damagedItem } = first.damagedItem === undefined ? usual : first;
   const remedy = `if it cannot keep such items, lower limits.valueBytesMax, or write except: { "large-items": "the reason" } in ${file}`;
   const reason = `the server has acknowledged it, but a read returned ${damagedItem}; ${remedy}`;
   return {

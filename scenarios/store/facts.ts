@@ -31,9 +31,9 @@ import {
   workloadsOf,
 } from "../workload/index.ts";
 import { lastingPromiseOf, lastingPromises, type Offer, type Probes } from "../workload/workload.ts";
-import { contractFields, contractOf, contractProblemOf, excepts } from "./contract.ts";
+import { contractFields, contractOf, excepts } from "./contract.ts";
 import { type Settings, textsOfSettings, type VariedSettings } from "./settings.ts";
-import type { ReleasedSwitches, Store, StoreNode } from "./store.ts";
+import type { Store, StoreNode } from "./store.ts";
 
 const storeFunctions = [
   ...(["prepare", "initialize", "start", "close", "setUp", "isReady", "isLeader", "restore", "isNotDone"] as const),
@@ -43,10 +43,7 @@ export const storePromises = [...workloads.flatMap(({ promises }) => promises), 
 
 /** The data of a store, and the names of its optional functions. */
 export interface StoreFacts
-  extends Omit<
-      Store,
-      "nodes" | "connect" | "operations" | "invariants" | keyof ReleasedSwitches | (typeof storeFunctions)[number]
-    >,
+  extends Omit<Store, "nodes" | "connect" | "operations" | "invariants" | (typeof storeFunctions)[number]>,
     Pick<Offer, "hasEdits">,
     Pick<Baseline, "withoutFailover" | "withoutDeletes" | "itemBytesMax" | "refusedValue" | "writesAtEachNode"> {
   /** Of all groups together. */
@@ -56,8 +53,6 @@ export interface StoreFacts
   /** Their names. */
   readonly operations?: readonly string[];
   readonly invariants?: readonly string[];
-  /** The file has keys and items, and `valueBytesMax` outside `limits`, where it promises nothing about the items. */
-  readonly limitsOnlyKeys?: true;
   readonly varied?: VariedSettings;
   readonly has: readonly (typeof storeFunctions)[number][];
 }
@@ -156,7 +151,7 @@ function problemOf(described: Store): string | undefined {
     return 'store.ports: give each port one name, such as ["client", "peer"]';
   }
   const facts = factsOf(described);
-  return contractProblemOf(described) ?? groupProblemOf(facts) ?? faultProblemOf(facts) ?? workloadProblemOf(facts);
+  return groupProblemOf(facts) ?? faultProblemOf(facts) ?? workloadProblemOf(facts);
 }
 
 function groupProblemOf({ nodes, groups, clientsAt }: StoreFacts): string | undefined {
@@ -229,12 +224,9 @@ export function factsOf(described: Store): StoreFacts {
   );
   const { nodes, ports, promises, operations, invariants } = described;
   const has = storeFunctions.filter((each) => Reflect.get(described, each) !== undefined);
-  const hasKeys = has.includes("write") || has.includes("compareAndSet");
-  const hasItems = has.includes("append") || has.includes("transact");
   return {
     ...Object.fromEntries(data),
     ...contractOf(described),
-    ...(described.valueBytesMax !== undefined && hasKeys && hasItems && { limitsOnlyKeys: true }),
     ...countsOf(nodes),
     ports,
     promises,

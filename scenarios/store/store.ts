@@ -55,28 +55,9 @@ export interface StoreLimits extends StatedBudgets {
   readonly memoryMb?: number | undefined;
 }
 
-/** Other names for entries of `except` and `limits`. contract.ts translates them. */
-export interface ReleasedSwitches {
-  /** The same as these names in `except`. */
-  readonly exceptFaults?: readonly StoreFault[];
-  /** The same as `failover` in `except`. */
-  readonly needsAllNodes?: boolean;
-  /** The same as `idle` in `except`. */
-  readonly worksWhenIdle?: boolean;
-  /** The same as `disk-recovery` in `except`. */
-  readonly needsRestartAfterDiskError?: boolean;
-  /** This field and the following ones are the same as those of `limits`. */
-  readonly mayGrow?: { readonly goroutines?: number; readonly descriptors?: number; readonly memoryMb?: number };
-  readonly startMs?: number;
-  readonly callMs?: number;
-  readonly stopMs?: number;
-  readonly valueBytesMax?: number;
-}
-
 /** A store, and how to call it. `Client` is whatever `connect` returns; each client has one call at a time. */
 export interface Store<Port extends string = string, Client = unknown, State = unknown>
-  extends WorkloadFile<Client, State, StoreNode<Port>, StoreNodes<Port>>,
-    ReleasedSwitches {
+  extends WorkloadFile<Client, State, StoreNode<Port>, StoreNodes<Port>> {
   /** The number of nodes in each run, or the numbers of several groups, such as `{ storage: 3, proxy: 1 }`. */
   readonly nodes: number | { readonly [group: string]: number };
   /** The groups whose nodes get `setUp`, the reads and the writes. Default: all. */

@@ -17,7 +17,7 @@ import type { CheckFacts } from "../../scenarios/drive/checks/row.ts";
 import { commandsRow, isOnlySimulated, nodeChecks } from "../../scenarios/drive/checks/table.ts";
 import { folderMenu } from "../../scenarios/folder/except.ts";
 import { classMenu } from "../../scenarios/generate/kind-classes.ts";
-import { allKinds, kindsNamed, nodesMenu } from "../../scenarios/plan/fault-names.ts";
+import { allKinds, kindsNamed, localNames, nodesMenu } from "../../scenarios/plan/fault-names.ts";
 import { type CountedKind, kindMeanings } from "../../scenarios/plan/fault-traits.ts";
 import { drilledOn, type FaultName, faultNames, faultTable, isFaultName } from "../../scenarios/plan/faults.ts";
 import type { Scenario } from "../../scenarios/plan/scenario.ts";
@@ -60,7 +60,9 @@ const kinds: { readonly [kind: string]: () => readonly Row[] } = {
   faults: () => [
     ...faultNames.map(rowOfFault),
     ...rowsOf(programFaultMeanings, "programs", "programs"),
-    ...aliasesOfPrograms.map(rowOfAlias),
+    ...Object.keys(localNames.program)
+      .filter((name) => !isFaultName(name))
+      .map(rowOfAlias),
     ...rowsOf(situations, "situations", "programs: a situation"),
     ...allKinds.filter((kind) => !isFaultName(kind) && !(kind in programFaultMeanings)).map(rowOfKind),
   ],
@@ -111,12 +113,6 @@ function rowOfKind(name: CountedKind): Row {
   const note = places.join(", ") || "only plans";
   return { name, meaning: sentenceOf(kindMeanings[name]), note, more: { of: "names" } };
 }
-
-/** Released versions list these names, so their rows stay in JSON. */
-const aliasesOfPrograms = [
-  ...["partitions", "crashes", "pauses", "lostReplies", "compactions", "criticalMoments", "processCrashes"],
-  ...["processPauses", "clockJumps", "slowClients", "slowDisks", "stalls"],
-];
 
 function rowOfAlias(name: string): Row {
   const meaning = `An alias that selects ${kindsNamed(name, "program").join(", ")}.`;

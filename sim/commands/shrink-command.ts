@@ -5,11 +5,10 @@
 
 import { existsSync, readFileSync, rmSync, statSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { Option } from "commander";
 import { counted } from "../../core/text.ts";
 import { budgetOf } from "../../reports/campaign/budget.ts";
 import { linesOfFound } from "../../reports/campaign/ending.ts";
-import { newCommand, Progress, runVerb, wholeNumber } from "../../reports/cli/command.ts";
+import { newCommand, Progress, runVerb } from "../../reports/cli/command.ts";
 import { flag, simulatedTargets, targetFlag } from "../../reports/cli/flags.ts";
 import { exitCodes, UsageError } from "../../reports/exit-code.ts";
 import { linesOfRun } from "../../reports/explain/run-text.ts";
@@ -44,7 +43,6 @@ interface Flags {
   readonly build?: "current" | "recorded";
   readonly shrinkS?: number;
   readonly shrinkRuns?: number;
-  readonly budgetS?: number;
   readonly withoutInvariants?: true;
   readonly verbose?: true;
   readonly json?: true;
@@ -61,12 +59,6 @@ export function run(argv: readonly string[]): Promise<number> {
     .addOption(flag("--shrink-s", `(default: ${secondsDefault})`))
     .addOption(
       flag("--shrink-runs", `(default for a store or etcd, unless --shrink-s is given: ${guestShrinkRunsDefault})`),
-    )
-    .addOption(
-      new Option("--budget-s <n>", "the earlier name of --shrink-s")
-        .argParser(wholeNumber({ min: 1, max: 86_400 }))
-        .conflicts("shrinkS")
-        .hideHelp(),
     )
     .addOption(flag("--build"))
     .addOption(targetFlag(simulatedTargets, "(default: that of the plan)"))
@@ -125,7 +117,7 @@ async function shrink(path: string, flags: Flags): Promise<number> {
   const sizeBefore = sizeOfEarlier(file);
   const earlier = isRepeated && sizeBefore !== undefined ? await planAt(file, flags) : undefined;
   const from = earlier && showingCauseOf(failed, await scopeOf(earlier).run(earlier, mode));
-  const budget = budgetOf({ seconds: flags.budgetS ?? flags.shrinkS, runs: flags.shrinkRuns });
+  const budget = budgetOf({ seconds: flags.shrinkS, runs: flags.shrinkRuns });
   const how = { mode, budget: budget ?? defaultShrinking(isGuestPlan(plan), secondsDefault), progress };
   const { shrunk, tries, isInterrupted } = await withAbortSignal(async (signal) => ({
     ...(await shrunkRunOf(failed, file, { ...how, signal }, from)),

@@ -181,7 +181,6 @@ export function settingsOf(options: SimulateOptions): Settings {
   const choice = chooseSeeds(options.seeds ?? (budgetMs === undefined ? 1 : seedsMax));
   const settings: Settings = {
     ...choice,
-    alsoRunsBasic: choice.areNamed && choice.selected === undefined && options.faults === "all" && isSimulated,
     members,
     limitMs,
     ...target,

@@ -24,10 +24,7 @@ export interface Progress {
   readonly elapsedMs: number;
 }
 
-export interface SeedChoice extends Pick<CampaignSettings, "seeds" | "selected" | "isRepeat" | "aimed"> {
-  /** True: the user has named each seed. False: they come from a number or a range. */
-  readonly areNamed: boolean;
-}
+export type SeedChoice = Pick<CampaignSettings, "seeds" | "selected" | "isRepeat" | "aimed">;
 
 const range = (first: number, last: number): number[] =>
   Array.from({ length: last - first + 1 }, (_none, position) => first + position);
@@ -38,14 +35,14 @@ export function chooseSeeds(seeds: number | readonly number[]): SeedChoice {
   if (one !== "") return { ...choiceOf(one), isRepeat: true };
   if (typeof seeds !== "number") {
     if (seeds.length === 0) throw new MisuseError("options.seeds: the list is empty; give at least one seed");
-    return { seeds, areNamed: true, selected: undefined };
+    return { seeds, selected: undefined };
   }
   const many = process.env[seedsVariable]?.trim() ?? "";
-  return { seeds: many === "" ? range(1, seeds) : rangeOf(many), areNamed: false, selected: undefined };
+  return { seeds: many === "" ? range(1, seeds) : rangeOf(many), selected: undefined };
 }
 
 function choiceOf(text: string): SeedChoice {
-  if (isAimedRunName(text)) return { seeds: [], areNamed: true, selected: undefined, aimed: text };
+  if (isAimedRunName(text)) return { seeds: [], selected: undefined, aimed: text };
   const [, seed, positions] = /^(\d{1,16})(?::(none|\d+(?:,\d+)*))?$/.exec(text) ?? [];
   if (seed === undefined) {
     throw new MisuseError(
@@ -53,7 +50,7 @@ function choiceOf(text: string): SeedChoice {
     );
   }
   const selected = positions === "none" ? [] : positions?.split(",").map(Number);
-  return { seeds: [Number(seed)], areNamed: true, selected };
+  return { seeds: [Number(seed)], selected };
 }
 
 function rangeOf(text: string): readonly number[] {

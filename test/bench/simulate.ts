@@ -14,7 +14,7 @@ const measure = async (what, count, work) => {
 };
 const { simulate } = await import("faultline/sim");
 const { Etcd3 } = await import("etcd3");
-const faults = ["partitions", "crashes", "pauses"];
+const faults = ["partitions", "crashes", "pause"];
 const seeds = () =>
   simulate({ seeds: 200, faults }, async ({ connect, sleep }) => {
     const etcd = new Etcd3(connect());

@@ -16,7 +16,6 @@ import type { PlannedFault } from "../../scenarios/plan/faults.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
 import { at } from "../../scenarios/plan/timeline.ts";
 import { fitPlan } from "../../scenarios/server/fit-plan.ts";
-import { contractOf } from "../../scenarios/store/contract.ts";
 import type { StoreFacts } from "../../scenarios/store/facts.ts";
 import { remedyFor } from "../../scenarios/store/limits.ts";
 import { storeFitting } from "../../scenarios/store/store-fitting.ts";
@@ -87,7 +86,7 @@ describe("a plan that is fitted to a store", () => {
     [
       "powerLoss",
       { faults: [at(9).powerLoss("n1")] },
-      contractOf({ exceptFaults: ["powerLoss"] }),
+      { except: { powerLoss: "a reason" } },
       /powerLoss false in place of true/,
     ],
     [
@@ -109,7 +108,7 @@ describe("a plan that is fitted to a store", () => {
 
   test.each<[PlannedFault[], Partial<StoreFacts>, RegExp]>([
     [[...crash, at(9).damageDisk("n1", { how: "cutFile" })], {}, /fault damageDisk: .*add "cutFile" to survivesDamage/],
-    [[at(9).powerLoss("n1")], contractOf({ exceptFaults: ["powerLoss"] }), /fault powerLoss: .* so plan a kill/],
+    [[at(9).powerLoss("n1")], { except: { powerLoss: "a reason" } }, /fault powerLoss: .* so plan a kill/],
     [[at(9).kill("leader")], { nodes: 3 }, /in place of "leader"; add isLeader, or name a node/],
     [[at(9).kill("n3")], {}, /target "n1" in place of "n3"/],
   ])("is refused if its user has written %j, which it would lose", (faults, store, reason) => {

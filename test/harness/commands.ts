@@ -119,9 +119,9 @@ function commandsOfStore(subject: StoreSubject, folder: string): Commands {
   ];
   writeFileSync(join(folder, "store.ts"), lines.join("\n"));
   // Only a write within an outage exposes a client's cache. On a busy machine, a late power loss shortens its outage.
-  const { exceptFaults = [] } = subject;
-  const stop = exceptFaults.includes("powerLoss") ? "kill" : "powerLoss";
-  const outage = exceptFaults.includes("kill") ? "" : `, at(1500).${stop}("n1"), at(2800).restart("n1")`;
+  const { except = {} } = subject;
+  const stop = "powerLoss" in except ? "kill" : "powerLoss";
+  const outage = "kill" in except ? "" : `, at(1500).${stop}("n1"), at(2800).restart("n1")`;
   const faults = `at(500).pause("n1"), at(800).resume("n1")${outage}`;
   const from = writeScenario(folder, `cluster: { voters: 1 }, faults: [${faults}], durationMs: 5000`);
   return commandsOf([builtProgram, "drill", "--target", "./store.ts", ...from], /^(?:holds|unknown|violated) /m);

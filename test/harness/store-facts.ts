@@ -9,10 +9,10 @@ import type { StoreSubject } from "./subjects.ts";
 export const partsOfSubject = ({
   promises = ["linearizable-writes", "linearizable-reads", "durable"],
   calls = ["read", "write", "compareAndSet"],
-  exceptFaults = [],
+  except = {},
   flaws = [],
 }: StoreSubject) => ({
-  ...({ nodes: 1, ports: ["client"], failoverMs: 300, promises, exceptFaults } as const),
+  ...({ nodes: 1, ports: ["client"], failoverMs: 300, promises, except } as const),
   ...Object.fromEntries(Object.entries(functionsOf(flaws)).filter(([name]) => calls.some((each) => each === name))),
 });
 

@@ -7,7 +7,7 @@ import type { Replacement } from "../planted/command/code-change.ts";
 import type { Flaw, functionsOf } from "./flawed-store.ts";
 
 /** A store file for flawed-store.ts. */
-export interface StoreSubject extends Pick<Store, "exceptFaults"> {
+export interface StoreSubject extends Pick<Store, "except"> {
   readonly kind: "store";
   readonly flaws?: readonly Flaw[];
   /** Default: all. */
@@ -257,13 +257,13 @@ export const correctRows: readonly Row[] = [
     name: "is a cache that need not survive a kill",
     flaws: ["keepsNoLog"],
     promises: ["linearizable-writes", "linearizable-reads"],
-    exceptFaults: ["kill", "slowDisk", "failingDisk"],
+    except: { kill: "a reason", slowDisk: "a reason", failingDisk: "a reason" },
   },
   {
     kind: "store",
     name: "never syncs, and need not survive a power loss",
     flaws: ["neverSyncs"],
-    exceptFaults: ["powerLoss"],
+    except: { powerLoss: "a reason" },
   },
   { kind: "store", name: "has a client that waits for the restart", flaws: ["clientWaitsForRestart"] },
   { kind: "core", name: "is a sole member without faults", scenario: `${put}, cluster: { voters: 1 }, faults: []` },

@@ -8,7 +8,7 @@ import { type Checker, furtherChecks } from "../../scenarios/check/further-check
 import { checkTable, commandsRow, nodeChecks } from "../../scenarios/drive/checks/table.ts";
 import { kindsOfFault } from "../../scenarios/plan/counted-faults.ts";
 import { exercises, procedures } from "../../scenarios/plan/exercises.ts";
-import { aliases, allKinds } from "../../scenarios/plan/fault-names.ts";
+import { allKinds, localNames } from "../../scenarios/plan/fault-names.ts";
 import { kindMeanings } from "../../scenarios/plan/fault-traits.ts";
 import { type FaultName, faultNames, faultTable, isRepairName } from "../../scenarios/plan/faults.ts";
 import {
@@ -110,15 +110,12 @@ const faults: Tables = {
   ),
   local: table(
     ["name", "place", "stands for"],
-    Object.entries(aliases).flatMap(([place, names]) =>
-      Object.entries(place === "anywhere" ? {} : names).map(
+    Object.entries(localNames).flatMap(([place, names]) =>
+      Object.entries(names).map(
         ([name, kinds]): Row => [name, place, kinds.map(code).join(", ") || `only the fault ${code(name)} of plans`],
       ),
     ),
   ),
-  spellings: `${Object.entries(aliases.anywhere)
-    .map(([name, kinds]) => `${code(name)} (${kinds.join(", ")})`)
-    .join(", ")}.\n`,
   servers: table(["fault", ...faultColumns], faultNames.filter((name) => !isRepairName(name)).map(rowOfFault)),
   repairs: table(["repair", ...faultColumns], faultNames.filter(isRepairName).map(rowOfFault)),
   moments: table(

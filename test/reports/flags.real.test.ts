@@ -91,7 +91,6 @@ test.each([
   ["drill --seeds 4 --jobs 2 --network netns", "give --network proxy"],
   ["drill --seeds 4 --jobs 2 --target 127.0.0.1:1", "is one cluster; leave --jobs out"],
   ["shrink plan.json --shrink-s 0", "give more, or use faultline replay"],
-  ["shrink plan.json --shrink-s 5 --budget-s 5", "cannot be used with"],
   ["sim --known=", "--known is empty"],
   ["sim --excuse a --known b", "cannot be used with"],
   ["sim --excuse same --out same", "--excuse same is also the directory of --out"],

@@ -104,7 +104,7 @@ test.each([
   ["a node that never gets ready", (file: string) => `start: () => ${sleeper(file)}, isReady: () => false`],
 ])("a drill ends %s, and keeps the plan", async (_what, partOf) => {
   const file = join(temporaryFolder(), "pid");
-  const target = join(temporaryFolder({ "s.ts": storeFile(`startMs: 600_000, ${partOf(file)}`) }), "s.ts");
+  const target = join(temporaryFolder({ "s.ts": storeFile(`limits: { startMs: 600_000 }, ${partOf(file)}`) }), "s.ts");
   const atStart = (reach: () => void) => waitUntil(() => existsSync(file), "the process starts").then(reach);
   expect(await cutOff(drill, ["--target", target], atStart)).toMatchObject({
     code: 3,

@@ -3,6 +3,7 @@
  */
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
+import { readPlanFile } from "../../reports/files/plan-file.ts";
 import { readTestFolder } from "../../reports/files/test-folder.ts";
 import { type FaultKind, faults, scenario } from "../../scenarios/authoring/index.ts";
 import { exceptedGapsOf, folderMenu, isExcepted } from "../../scenarios/folder/except.ts";
@@ -13,7 +14,7 @@ import { countedKindOf } from "../../scenarios/plan/counted-faults.ts";
 import { faultNameShape, nodesMenu } from "../../scenarios/plan/fault-names.ts";
 import { withMadeFault } from "../../scenarios/plan/interrupt-faults.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
-import { checkPlan } from "../../scenarios/plan/plan-format.ts";
+import { checkPlan, serialisePlan } from "../../scenarios/plan/plan-format.ts";
 import { profiles } from "../../scenarios/plan/profile.ts";
 import { isMemberFault, type ProgramFault } from "../../scenarios/program/faults.ts";
 import { programMenu } from "../../scenarios/program/seeds/program-faults.ts";
@@ -29,6 +30,7 @@ import { assertPlan } from "../../sim/program/fault-shapes.ts";
 import { settingsOf } from "../../sim/program/options.ts";
 import { faultPlan, planMenu } from "../../sim/program/properties/fault-plan.ts";
 import { SimRandom } from "../../sim/random.ts";
+import { temporaryFolder } from "../kit/temporary-folder.ts";
 import { folderWith } from "../sim/folder/scripts.ts";
 
 const seeds = (count: number): number[] => Array.from({ length: count }, (_, seed) => seed + 1);
@@ -125,7 +127,7 @@ describe("each name in the result of a store works in its except", () => {
   test.each([
     ["shutDown", /still get SIGTERM; add terminate/],
     ["failSync", /syncs still fail; write failedSync/],
-  ])("the released name %s says what it leaves", (name, reason) => {
+  ])("the name %s says what it leaves", (name, reason) => {
     expect(exceptionsOf({ except: { [name]: "a reason" } }).find(({ isWarning }) => isWarning)?.reason).toMatch(reason);
   });
 });
@@ -150,8 +152,8 @@ describe("each name in the result of a folder works in its except", () => {
   });
 
   test.each([
-    ["partitions", "partition cutOneWay peerPartition lostReply lateRequest"],
-    ["a.kill+failSync", "a.kill failedSync a.shutDown"],
+    ["partition", "partition cutOneWay peerPartition lostReply lateRequest"],
+    ["a.kill+failedSync", "a.kill failedSync a.shutDown"],
     ["stall", "stall pause"],
     ["plainKill+recovery", "kill recovery"],
   ])("the result lists the kinds that %s leaves out", (except, names) => {
@@ -164,9 +166,20 @@ describe("each name in the result of a folder works in its except", () => {
     expect(names).toEqual(["failedWrite", "kill", "failedRead"]);
   });
 
-  test("the spelling of a store file works too, but a service keeps its name", () => {
-    expect(kindsOfSearch("failSync")).not.toContain("failedSync");
-    expect(kindsOfSearch("pauses")).toContain("pause");
+  const stored = "partitions+a.failFile+pauses";
+  const upgraded = "partition+a.failedWrite+a.failedSync+pauses";
+
+  test("a kept folder with the spellings of 0.6.0 opens, and a service keeps its name", () => {
+    expect(readTestFolder(folderWith({ ...files, ".env": `except=${stored}` })).except).toEqual(upgraded.split("+"));
+  });
+
+  test("a plan with those spellings opens, but the command line does not take them", () => {
+    const path = folderWith(files);
+    const plan = roundsPlanOf(readTestFolder(path), { seed: 1, random: new SimRandom(1), world });
+    const folder = { target: `${path}:except=${stored},A=b`, hash: "0" };
+    const read = readPlanFile(temporaryFolder({ "plan.json": serialisePlan({ ...plan, folder }) }));
+    expect(read.plan).toMatchObject({ folder: { target: `${path}:except=${upgraded},A=b` } });
+    expect(() => readTestFolder(folder.target)).toThrow('"partitions" is no kind of fault; write partition');
   });
 });
 
@@ -175,11 +188,11 @@ test.each([
   [classMenu, "lostReply", /only the services of a test folder and the clients of etcd/],
   [classMenu, "isolate", /is no kind of fault; write partition$/],
   [programMenu, "failedsync", /did you mean failedSync/],
-  [storeMenu, "staleSnapshots", /needs etcd's API/],
+  [storeMenu, "lostDisk", /needs etcd's API/],
   [folderMenu, "crashes", /write kill or powerLoss$/],
   [nodesMenu, "kill", /allow only adds risky faults/],
   [planMenu, "stall", /simulated core lacks it/],
-  [folderMenu, "failsync", /write failedSync$/],
+  [folderMenu, "failSync", /write failedSync$/],
   [nodesMenu, "fullDisk", /never makes it on your own nodes; write one of lostDisk, powerLoss/],
 ])("a name that does not apply gets a reason (%#)", (menu, name, message) => {
   const issue = faultNameShape(menu)(name, "place");
@@ -190,5 +203,5 @@ test("stale snapshots are refused where they could lose data by design", () => {
   const two = scenario({ name: "a", cluster: { voters: 2 }, faults: [faults(["lostDisk" satisfies FaultKind])] });
   expect(() => generatePlan(two, { seed: 1, random: new SimRandom(1), world: profiles.sim })).toThrow(/3 or more/);
   expect(() => settingsOf({ faults: ["lostDisk"], members: 2 })).toThrow(/3 or more/);
-  expect(() => settingsOf({ faults: ["staleSnapshots"], target: "etcd" })).toThrow(/does not promise/);
+  expect(() => settingsOf({ faults: ["lostDisk"], target: "etcd" })).toThrow(/does not promise/);
 });

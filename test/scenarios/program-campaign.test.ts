@@ -165,11 +165,6 @@ test("a campaign that keeps going passes on further failures, and pairs only the
   expect([failure?.selection, further]).toEqual(["holder-cut-off", ["1 known", "2 new"]]);
 });
 
-test("a named seed first runs with the basic kinds, and only its second run is returned", () => {
-  const { made, finished } = carryOut({ aims: false, settings: { alsoRunsBasic: true } });
-  expect({ made, finished }).toEqual({ made: ["1", "1", "2", "2"], finished: ["1", "2"] });
-});
-
 test("the repeat of a situation that does not apply is refused with the reason", () => {
   const settings = { seeds: [], isRepeat: true, aimed: "watcher-away" } as const;
   expect(() => carryOut({ settings })).toThrow("the situation watcher-away does not apply: no watch");

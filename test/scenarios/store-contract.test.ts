@@ -1,5 +1,5 @@
 /*
- * `except` and `limits` of a store file, and the switches of released versions.
+ * `except` and `limits` of a store file.
  */
 import { expect, test } from "vitest";
 import { seededRandom } from "../../chaos/member/random.ts";
@@ -19,23 +19,11 @@ const read = (parts: object) =>
     ),
   );
 
-test("the released limits give the same facts as `limits`", () => {
-  const times = { startMs: 9_000, callMs: 3_000, stopMs: 500, valueBytesMax: 2_000 };
-  const facts = read({ ...times, mayGrow: { goroutines: 5 } });
-  expect([facts, facts.limits]).toEqual([read({ limits: facts.limits }), { ...times, goroutines: 5 }]);
-});
-
 test.each([
-  [{ needsAllNodes: true }, "check", "failover", "this part of majority: needsAllNodes is true"],
-  [{ worksWhenIdle: true }, "check", "idle", "it: worksWhenIdle is true"],
-  [
-    { needsRestartAfterDiskError: true },
-    "check",
-    "disk-recovery",
-    "this part of progress: needsRestartAfterDiskError is true",
-  ],
-  [{ exceptFaults: ["pause"] }, "fault", "pause", "the kinds pause, stall: exceptFaults names it"],
-  [{ except: { idle: "it compacts", leaks: undefined }, worksWhenIdle: true }, "check", "idle", "it: it compacts"],
+  [{ except: { failover: "why" } }, "check", "failover", "this part of majority: why"],
+  [{ except: { "disk-recovery": "why" } }, "check", "disk-recovery", "this part of progress: why"],
+  [{ except: { pause: "why" } }, "fault", "pause", "the kinds pause, stall: why"],
+  [{ except: { idle: "it compacts", leaks: undefined } }, "check", "idle", "it: it compacts"],
 ])("%j is listed as not tested", (parts, kind, name, reason) => {
   expect(exceptionsOf(read(parts))).toMatchObject([{ kind, name, reason: `the store file excludes ${reason}` }]);
 });
@@ -58,7 +46,7 @@ test.each([
   [{ except: { idle: true } }, /store.except.idle: true is no reason/],
   [{ except: { idle: " " } }, /is no reason/],
   [{ limits: { start: 5 } }, /store.limits.start: .*startMs/],
-  [{ limits: { callMs: 5_000 }, callMs: 3_000 }, /store.limits.callMs: is 5000, but .* 3000; keep only/],
+  [{ callMs: 3_000 }, /store.callMs: /],
 ])("%j is refused", (parts, message) => {
   expect(() => read(parts)).toThrow(message);
 });

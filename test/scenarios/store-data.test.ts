@@ -201,11 +201,6 @@ test.for<[string, Partial<File>, Studied]>([
     { itemBytesMax: 992, ...doubt('"i0size4968, cut off after 1000 bytes"') },
   ],
   [
-    "has a narrow column, and a limit for keys only",
-    { limits: {}, valueBytesMax: 5_000, append: (node, key, item) => node().set(key, item.slice(0, 1_000)) },
-    { itemBytesMax: 992 },
-  ],
-  [
     "has a narrow column, and no limit",
     { limits: {}, append: (node, key, item) => node().set(key, item.slice(0, 100)) },
     { itemBytesMax: 0, ...doubt("cut off after 100 bytes") },

@@ -4,7 +4,6 @@
 
 import { expect, test } from "vitest";
 import { launch } from "../../scenarios/drive/work.ts";
-import { contractOf } from "../../scenarios/store/contract.ts";
 import { factsOf, identityAt, validStore } from "../../scenarios/store/facts.ts";
 import { Settings } from "../../scenarios/store/settings.ts";
 import type { Store } from "../../scenarios/store/store.ts";
@@ -69,8 +68,8 @@ test.for<[string, Partial<Store>, string]>([
   ["n1 n2 n4", {}, "n4"],
   ["n1 n2 n3", {}, ""],
   ["n1 n4", {}, ""],
-  ["n1 n2 n4", contractOf({ needsAllNodes: true }), ""],
-  ["n1 n2 n3 n4", contractOf({ needsAllNodes: true }), "n4"],
+  ["n1 n2 n4", { except: { failover: "a reason" } }, ""],
+  ["n1 n2 n3 n4", { except: { failover: "a reason" } }, "n4"],
   ["n1 n2 n4", { clientsAt: ["storage"] }, "n1 n2"],
 ])("a write needs a majority of each group: %s with %j", ([calm, parts, writers]) => {
   expect(serverWith(parts).server.audited.writersAmong(calm.split(" ")).join(" ")).toBe(writers);

@@ -96,7 +96,7 @@ test.each<[object, RegExp]>([
   [{ survivesDamage: ["fire"] }, /survivesDamage.*flippedBit/],
   [{ survivesDamage: ["cutFile"], nodes: 2 }, /needs three nodes/],
   [{ survivesDamage: ["cutFile"], promises: [] }, /also promise "durable"/],
-  [{ survivesDamage: ["cutFile"], exceptFaults: ["kill"] }, /remove "kill"/],
+  [{ survivesDamage: ["cutFile"], except: { kill: "a reason" } }, /remove "kill"/],
 ])("a file with %j is refused", (more, message) => {
   expect(() => validStore({ default: { ...plain, ...more } }, new Settings([]))).toThrow(message);
 });

@@ -11,7 +11,6 @@ import { checkPlan } from "../../scenarios/plan/plan-format.ts";
 import { profiles } from "../../scenarios/plan/profile.ts";
 import { roundsOf } from "../../scenarios/plan/rounds.ts";
 import { PlanSearch } from "../../scenarios/search/plan-search.ts";
-import { contractOf } from "../../scenarios/store/contract.ts";
 import type { StoreFacts } from "../../scenarios/store/facts.ts";
 import { optionalParts } from "../../scenarios/store/search/optional-parts.ts";
 import { partNames } from "../../scenarios/store/search/parts.ts";
@@ -125,7 +124,7 @@ describe("the plans of a store", () => {
   test("have each audit, unless the file switches it off", () => {
     const auditsOf = (plans: readonly Plan[]) => new Set(plans.flatMap(({ audits = [] }) => audits));
     expect(auditsOf(simulated)).toEqual(new Set(auditNames));
-    expect(auditsOf(plansOf(40, { ...contractOf({ worksWhenIdle: true }), promises: ["durable"] }))).toEqual(
+    expect(auditsOf(plansOf(40, { except: { idle: "a reason" }, promises: ["durable"] }))).toEqual(
       new Set(["checkpoints", "majority", "restarts"]),
     );
   });
@@ -174,7 +173,10 @@ describe("the plans of a store", () => {
   });
 
   test("have only the parts whose faults the store survives, even before they are fitted", () => {
-    const scenario = storeScenario({ ...facts, ...contractOf({ exceptFaults: ["pause", "slowLinks", "slowDisk"] }) });
+    const scenario = storeScenario({
+      ...facts,
+      except: { pause: "a reason", slowLinks: "a reason", slowDisk: "a reason" },
+    });
     const unfitted = simulated.map((_, seed) =>
       generatePlan(scenario, { seed, random: randomOf(seed), world: guestProfile }),
     );
@@ -257,7 +259,7 @@ describe("the plans of a store", () => {
   test("repeat operations beside writes, at a node that a fault has just hit, and take it away afterwards", () => {
     const episodes = plansOf(30, {
       operations: ["snapshot"],
-      ...contractOf({ exceptFaults: ["slowLinks", "slowDisk", "failingDisk", "clockJump"] }),
+      except: { slowLinks: "a reason", slowDisk: "a reason", failingDisk: "a reason", clockJump: "a reason" },
     }).flatMap((plan) =>
       plan.faults.flatMap(({ atMs, fault }) => {
         if (fault.fault !== "operation") return [];
@@ -277,11 +279,13 @@ describe("the plans of a store", () => {
       expect(episodes.filter((it) => it[kind]).length, `${kind} in 30 plans`).toBeGreaterThan(60);
   });
 
-  test("have no fault of exceptFaults, not even at a moment", () => {
-    const withoutPowerLoss = faultsOf(plansOf(40, contractOf({ exceptFaults: ["powerLoss"] }))).flatMap(withMadeFault);
+  test("have no fault of except, not even at a moment", () => {
+    const withoutPowerLoss = faultsOf(plansOf(40, { except: { powerLoss: "a reason" } })).flatMap(withMadeFault);
     expect(withoutPowerLoss.filter((fault) => "powerLoss" in fault && fault.powerLoss)).toEqual([]);
-    const exceptFaults = ["kill", "partition", "slowLinks", "slowDisk", "failingDisk", "clockJump"] as const;
-    expect(namesOf(plansOf(20, contractOf({ exceptFaults })))).toEqual(["dropClient", "interrupt", "pause", "stall"]);
+    const except = Object.fromEntries(
+      ["kill", "partition", "slowLinks", "slowDisk", "failingDisk", "clockJump"].map((name) => [name, "a reason"]),
+    );
+    expect(namesOf(plansOf(20, { except }))).toEqual(["dropClient", "interrupt", "pause", "stall"]);
   });
 
   test("have damage and operations only if the file names them, and damage one node in each run", () => {

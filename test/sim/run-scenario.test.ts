@@ -222,7 +222,7 @@ test("each written fault that does nothing has a warning with a remedy, and no r
       /^interrupt: .* 901 ms: it waited in vain .*; plan it earlier/,
     ].map((pattern) => expect.stringMatching(pattern)),
   );
-  expect(warningsOf([at(0).killAll(), faults(["pauses"], { quietMs: 500, lengthMs: 500 })])).toEqual([]);
+  expect(warningsOf([at(0).killAll(), faults(["pause"], { quietMs: 500, lengthMs: 500 })])).toEqual([]);
 });
 
 test("a run without one of its written faults, or without a named kind, is unknown although others were made", () => {
@@ -265,7 +265,7 @@ test("a plan of heavy-load that waits only for moments of drills has a fault too
   expect(await runScenario("heavy-load", { seeds: [1_753_019] })).toHold();
 });
 
-const plans = faultPlan({ kinds: ["crashes", "partitions", "staleSnapshots"], clients: false, durationMs: 9_000 });
+const plans = faultPlan({ kinds: ["crashes", "partitions", "lostDisk"], clients: false, durationMs: 9_000 });
 
 test("generated stale snapshots are restored, and the store holds", async () => {
   const restored: string[] = [];
@@ -282,8 +282,8 @@ test("a stale snapshot shrinks as a whole", async () => {
   expect((await runProperty(property, { seed: 1 })).counterexample).toMatchObject([
     [at(0).copyDisk("n1", "copy-1"), at(1).restoreDisk("copy-1"), { fault: { fault: "restart", target: "n1" } }],
   ]);
-  expect(() => faultPlan({ kinds: ["staleSnapshots"], members: 2 })).toThrow("give 3 or more");
-  expect(() => faultPlan({ kinds: ["lostReplies"], clients: false })).toThrow("lostReplies has no fault of members");
+  expect(() => faultPlan({ kinds: ["lostDisk"], members: 2 })).toThrow("give 3 or more");
+  expect(() => faultPlan({ kinds: ["lostReply"], clients: false })).toThrow("lostReply has no fault of members");
 });
 
 test.each<[string, RunScenarioOptions, string]>([

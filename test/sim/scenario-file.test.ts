@@ -158,7 +158,7 @@ test.each([
   ["({ workload: { clients: 3 } })", "workload: workload({ clients: 3 })"],
   ["({ cluster: 3 })", "cluster: { voters: 3 }"],
   ['({ faults: at(5).kill("n1") })', 'faults: [at(2_000).kill("leader")]'],
-  ['({ faults: ["crashes"] })', 'faults(["partitions"])'],
+  ['({ faults: ["crashes"] })', 'faults(["partition"])'],
   ["({ faults: [at(5)] })", "at() has only a time"],
   ['({ faults: [{ ...at(5).kill("n1"), forMs: 9 }] })', "plan the repair as a further entry"],
   ['workload({ operations: ["put"] })', "operations: { put: 3, get: 1 }"],

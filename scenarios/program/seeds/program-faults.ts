@@ -22,9 +22,9 @@ import { generateMomentFaults, type MomentAction } from "./moment-faults.ts";
 /** A kind of fault that `simulate` and `faultline run` generate from the seed. */
 export type ProgramFaultKind = NameIn<"program">;
 
-/** The kinds whose faults are numbered first. `FAULTLINE_SEED=25:4` keeps its meaning when further kinds are added. */
+/** The default of `faultPlan()`. Each seed with timed faults has some of these, if they are selected. */
 export const basicFaultKinds = ["partitions", "crashes", "pause", "lostReply", "compact"] as const;
-/** The meaning of "all". A further kind would change the seeds of users, and could fail their correct programs. */
+/** The meaning of "all". A further kind could fail the correct programs of users. */
 export const programFaultKinds: readonly ProgramFaultKind[] = [
   ...basicFaultKinds,
   ...([
@@ -171,10 +171,10 @@ const classTracks: readonly Track[] = classMenu.kinds
   .filter((kind) => !unsimulated.includes(kind) && !ownTracks.some((track) => track.kind === kind))
   .flatMap(tracksOfClasses);
 
-/** The tracks whose faults come at random times. Add new ones at the end, because their order numbers the faults. */
+/** The tracks whose faults come at random times. */
 export const tracks: readonly Track[] = [...ownTracks, ...classTracks];
 
-/** Its faults are numbered last, so that the positions of all others are the same with and without this kind. */
+/** It is apart from `tracks`, because a calm seed has it too, and `faultPlan()` lacks it. */
 const stallTrack: Track = {
   name: "stalls",
   kind: "stallProcess",

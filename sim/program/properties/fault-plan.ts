@@ -97,7 +97,6 @@ export function faultPlan(options: FaultPlanOptions = {}): PortableArbitrary<Pro
       options.kinds !== undefined,
     );
   };
-  // One more random value would change the plans that users repeat by their seeds and paths.
   if (!sources.includes("lostDisk")) return portable(choices.map((all) => planOf(all)));
   return portable(fc.tuple(choices, fc.constantFrom(...names)).map(([all, stale]) => planOf(all, stale)));
 }

@@ -91,6 +91,11 @@ test.each([
   [{ commands: { ...commands, copy: { local: "g" }, restore: { local: "h" } } }, ["copyDisk", "restoreDisk"]],
   [preset, ["terminate", "slowLinks"]],
   [{ ...preset, allow: ["lostDisk", "clockBack"] }, ["terminate", "slowLinks", "copyDisk", "restoreDisk", "clockJump"]],
+  // The spellings of 0.6.0.
+  [
+    { ...preset, allow: ["staleSnapshots", "clockJumps"] },
+    ["terminate", "slowLinks", "copyDisk", "restoreDisk", "clockJump"],
+  ],
 ])("the file %j allows only these further faults: %j", (settings, allowed) => {
   const file = threeNodes(settings);
   expect(further.flatMap(({ fault }) => (whyNotOnNodes(file, fault) === undefined ? fault.fault : []))).toEqual(

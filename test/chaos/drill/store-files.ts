@@ -31,7 +31,7 @@ export const storeFile = (more: string): string => `import { setting, store } fr
 const data = new Map<string, string>();
 export default store({ ...{
   nodes: 1, ports: ["client"], promises: ["linearizable-writes", "linearizable-reads", "durable"],
-  startMs: 120_000, failoverMs: 5_000, start: () => ["sh", "-c", "echo last words; exec sleep 999"], connect: () => data,
+  limits: { startMs: 120_000 }, failoverMs: 5_000, start: () => ["sh", "-c", "echo last words; exec sleep 999"], connect: () => data,
   read: (map, key) => map.get(key),
   write: (map, key, value) => map.set(key, value),
   },

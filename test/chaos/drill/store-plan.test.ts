@@ -12,7 +12,6 @@ import type { PlannedFault } from "../../../scenarios/plan/faults.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 import { checkPlan } from "../../../scenarios/plan/plan-format.ts";
 import { at } from "../../../scenarios/plan/timeline.ts";
-import { contractOf } from "../../../scenarios/store/contract.ts";
 import type { StoreFacts } from "../../../scenarios/store/facts.ts";
 import { storeScenario } from "../../../scenarios/store/search/store-scenario.ts";
 import { builtInStores } from "../../../scenarios/store/store-name.ts";
@@ -79,8 +78,10 @@ describe("a plan for a store", () => {
 
   test("has no fault that the store does not promise to survive", () => {
     const faults = [at(1).powerLoss("leader"), at(2).pause("n2"), at(3).defragment("n1")];
-    expect(fitted(faults, contractOf({ exceptFaults: ["powerLoss", "pause"] })).faults).toEqual([at(1).kill("leader")]);
-    expect(() => fitted(faults, contractOf({ exceptFaults: ["kill", "pause"] }))).toThrow("excludes it");
+    expect(fitted(faults, { except: { powerLoss: "a reason", pause: "a reason" } }).faults).toEqual([
+      at(1).kill("leader"),
+    ]);
+    expect(() => fitted(faults, { except: { kill: "a reason", pause: "a reason" } })).toThrow("excludes it");
   });
 
   test("stays a user's plan, so that the role in a repair means the node with the fault", () => {
@@ -89,7 +90,10 @@ describe("a plan for a store", () => {
   });
 
   test("is refused in a search if no fault is left", () => {
-    const scenario = storeScenario({ ...facts, ...contractOf({ exceptFaults: promisedFaults }) });
+    const scenario = storeScenario({
+      ...facts,
+      except: Object.fromEntries(promisedFaults.map((name) => [name, "a reason"])),
+    });
     expect(() => generateDrill(scenario, 1)).toThrow("excludes each fault");
   });
 });

@@ -32,7 +32,7 @@ describe("a bad store file", () => {
     ["ends its process", "read: () => process.exit(5),", 2, "has ended (exit code 5)"],
     [
       "has a call that hangs",
-      "startMs: 2_000, connect() { for (;;); },",
+      "limits: { startMs: 2_000 }, connect() { for (;;); },",
       3,
       /s\.ts: connect: it did not return.*last lines/s,
     ],
@@ -67,7 +67,7 @@ describe("a bad store file", () => {
 });
 
 test("a probe names the faults that cannot test a store, and takes false from a write as no acknowledgement", async () => {
-  const refusing = `exceptFaults: ["slowDisk"],
+  const refusing = `except: { slowDisk: "a reason" },
     write: (map, key, value) => !key.startsWith("w") && map.set(key, value),`;
   const { code, stdout, stderr } = await drill("--probe --target s.ts", { "s.ts": storeFile(refusing) });
   expect(code, stderr).toBe(0);

@@ -18,7 +18,7 @@ test("a server behind a shell is killed and started again, its history holds, an
     "7",
     "--server",
     "--faults",
-    "processCrashes,crashes,lostReplies",
+    "processCrashes,crashes,lostReply",
     "--faults-s",
     "4",
     // The checks need one answered write, however slow the machine is during the faults.
@@ -68,7 +68,7 @@ test("no call goes to the company's proxy, and a command keeps its own exception
 test("a fault between the last call of a command and its end does not count", async () => {
   const isCompacted = `'${node}' '${builtProgram}' etcdctl get n --rev 1 2>&1 | grep compacted`;
   const options = [
-    ...["--members", "1", "--seed", "1", "--faults", "compactions", "--faults-s", "200"],
+    ...["--members", "1", "--seed", "1", "--faults", "compact", "--faults-s", "200"],
     ...["--ready", "test -e called", "--beside", `until ${isCompacted}; do :; done; touch compacted`],
   ];
   const script = `${once}; touch called; until [ -e compacted ]; do sleep 0.1; done`;

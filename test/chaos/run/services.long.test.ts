@@ -65,7 +65,7 @@ test("the set-up comes first, the faults wait for the restarted instances, and e
   const callsFirst = `'${node}' -e 'fetch("http://127.0.0.1:" + process.env.FAULTLINE_HTTP_PORTS.split(",")[0])'`;
   const options = [
     // The first fault of this seed is due after 13 ms, before the run first checks whether --faults-s has passed.
-    ...["--members", "1", "--seed", "6", "--faults", "compactions", "--faults-s", "1", "--instances", "2"],
+    ...["--members", "1", "--seed", "6", "--faults", "compact", "--faults-s", "1", "--instances", "2"],
     ...["--server", "--restart", "--free-ports", "http", "--report-all", "--json"],
     ...["--setup", "touch {dir}/set-up", "--beside", "touch {dir}/beside; sleep 600", "--during", "echo checked"],
     ...["--ready", `'${node}' -e 'fetch("http://127.0.0.1:{http-port}")' && echo ready`],
@@ -113,7 +113,7 @@ test("a start that fails after a seed has passed is a failure with a report, and
 });
 
 test("a client with TLS and a user works, one without the user is refused, and Faultline still compacts", async () => {
-  const options = ["--members", "1", "--seed", "1", "--faults", "compactions", "--tls", "--user", "app:secret"];
+  const options = ["--members", "1", "--seed", "1", "--faults", "compact", "--tls", "--user", "app:secret"];
   const isCompacted = `${etcdctl} put a 1 && ${etcdctl} get a --rev 1 2>&1 | grep compacted`;
   const script = `echo {endpoint} | grep ^https: && ! ETCDCTL_USER= ${etcdctl} get a && until ${isCompacted}; do :; done`;
   const { ended } = start([...options, "--faults-s", "200"], ["sh", "-c", script]);
@@ -136,7 +136,7 @@ test("a client that is cut off gets no answer to its pings", async () => {
 });
 
 test("shrinking does not take the failure of --then for that of an instance", async () => {
-  const options = ["--members", "1", "--seed", "1", "--faults", "lostReplies", "--server", "--then", "false"];
+  const options = ["--members", "1", "--seed", "1", "--faults", "lostReply", "--server", "--then", "false"];
   const { stderr } = await start([...options, "--faults-s", "5"], [node, "gives-up.mjs"]).ended;
   expect(stderr).toMatch(/\n\nfailure +instance 1 ended with exit code 5.*1 fault/s);
 });

@@ -42,7 +42,7 @@ const commands: { readonly [name: string]: () => WritingCommand | Promise<Writin
   "check --report": reportOf("check run --report run/report.html"),
   report: reportOf("report run"),
   merge: reportOf("merge shards --known known --out shards"),
-  shrink: reportOf("shrink run --budget-s 1"),
+  shrink: reportOf("shrink run --shrink-s 1"),
   "sim --shard": reportOf(`${shardOfFailure.join(" ")} --out shards`),
 };
 

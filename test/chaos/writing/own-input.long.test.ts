@@ -21,7 +21,7 @@ test("a file that replay or shrink has read is not replaced by their results", a
 
   const [given, plan] = [join(folder, "shrunk.json"), readFileSync(join(replayed, "plan.json"), "utf8")];
   writeFileSync(given, plan);
-  expect(await printedBy(() => run(["shrink", given, "--budget-s=280"]))).toMatchObject({ code: 0 });
+  expect(await printedBy(() => run(["shrink", given, "--shrink-s=280"]))).toMatchObject({ code: 0 });
   expect(readFileSync(given, "utf8")).not.toBe(plan);
   expect(readFileSync(join(folder, "shrunk-before.json"), "utf8")).toBe(plan);
 });

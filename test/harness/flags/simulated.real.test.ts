@@ -124,9 +124,9 @@ test("the tables have each flag whose effect could depend on the kind of target"
   // --target, --from and --guest choose the kinds. A result must not depend on --jobs, and --points only prints more of it.
   const ofTargets = ["--target", "--points", "--from", "--jobs", "--guest"];
   expect(await unusedFlagsOf(sim, [...ofSim.flat(), ...ofCore])).toEqual(ofTargets);
-  // --attach needs --debug, and waits for Ctrl-C. --budget-s is another name of --shrink-s.
+  // --attach needs --debug, and waits for Ctrl-C.
   expect(await unusedFlagsOf(replay, [...ofReplay.flat(), ...debuggingOf("n1")])).toEqual(["--attach", "--target"]);
-  expect(await unusedFlagsOf(shrink, ofShrink.flat())).toEqual(["--budget-s", "--target"]);
+  expect(await unusedFlagsOf(shrink, ofShrink.flat())).toEqual(["--target"]);
 });
 
 test.for(kinds.slice(0, repetitions({ short: 2, full: kinds.length })))(

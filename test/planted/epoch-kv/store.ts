@@ -33,7 +33,7 @@ export default store({
   ports: ["client", "peer"],
   promises: ["linearizable-writes", "linearizable-reads", "durable"],
   failoverMs: 1_000,
-  valueBytesMax: 100_000,
+  limits: { valueBytesMax: 100_000 },
 
   start: ({ id, ports, directory }, nodes) => [
     ...[compiled(), bug, id, directory, ports.client],

@@ -17,7 +17,7 @@ export default store({
   ports: ["client", "raft"],
   promises: ["durable", "client-order", "total-order", "fresh-lists"],
   failoverMs: 1_000,
-  valueBytesMax: 4_000,
+  limits: { valueBytesMax: 4_000 },
 
   start: ({ id, host, ports, directory }, nodes) => [
     ...["env", `BUG=${bug}`, "list-raft", id, directory, `${host}:${ports.client}`],

@@ -13,7 +13,7 @@ export default store({
   ports: ["client", "raft"],
   promises: ["linearizable-writes", "linearizable-reads", "durable"],
   failoverMs: 1_000,
-  valueBytesMax: 16_000,
+  limits: { valueBytesMax: 16_000 },
   readsAt: "forwarded",
 
   start: ({ id, host, ports, directory }, nodes) => [

@@ -44,7 +44,7 @@ describe.skipIf(noGo !== undefined)(`etcd 3.5.2${noGo === undefined ? "" : `: ${
     expect(existsSync(join(directory, "report.html"))).toBe(true);
     // The logs belong to the run that the page explains, so `shrink` writes them again.
     writeFileSync(join(directory, "members/n1.log"), "of an earlier run");
-    await printedBy(() => run(["shrink", directory, "--budget-s", "1"]));
+    await printedBy(() => run(["shrink", directory, "--shrink-s", "1"]));
     expect(readFileSync(join(directory, "members/n1.log"), "utf8")).toContain('"msg":"ready to serve client requests"');
   });
 

@@ -46,8 +46,8 @@ test("a program that gets the flags of tests is told the file of its tests", () 
   expect(meantTestsOf(program, ["-v"])).toBeUndefined();
 });
 
-test("--faults stalls is refused for another command", async () => {
-  const { code, stderr } = await runWith("--faults stalls", "--", "true");
+test("--faults stallProcess is refused for another command", async () => {
+  const { code, stderr } = await runWith("--faults stallProcess", "--", "true");
   expect(stderr).toContain("must be the folder of a Go package");
   expect(code).toBe(2);
 });
@@ -69,7 +69,7 @@ describe.skipIf(noGo)(`with Go${noGo ? ` (${noGo})` : ""}`, { timeout: buildMsMa
   });
 
   test("a stalled goroutine is named by its function and line, and the run repeats exactly", async () => {
-    const race = () => runWith("--server --faults stalls --seeds 20 --no-shrink", "--", service, "race");
+    const race = () => runWith("--server --faults stallProcess --seeds 20 --no-shrink", "--", service, "race");
     const { code, stderr } = await race();
     expect(stderr).toMatch(/a goroutine stalls for \d+ ms in main\.race \(main\.go:\d+\)/);
     expect(stderr).toMatch(/ call +instance 1: put "key" .* · in main\.race \(main\.go:\d+\)/);

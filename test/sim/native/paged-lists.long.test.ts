@@ -26,7 +26,7 @@ const storeFile = (mode: string): string => `
     nodes: 1,
     ports: ["tcp"],
     promises: ["durable"],
-    exceptFaults: ${JSON.stringify(mode === "barrier" ? [] : ["failingDisk"])},
+    except: ${JSON.stringify(mode === "barrier" ? {} : { failingDisk: "only barriers handle disk errors" })},
     start: ({ ports, directory }) => [import.meta.dirname + "/paged-lists", "${mode}", ports.tcp, directory + "/log"],
     connect: ({ host, ports }) =>
       new Promise((resolve, reject) => {

@@ -37,7 +37,7 @@ test("an event that arrives with the late confirmation of its watch is a step, a
 
 test("a failed property keeps one directory, and its steps name the client of the counterexample", async () => {
   const out = temporaryOut();
-  const plans = faultPlan({ members: 1, kinds: ["lostReplies"], durationMs: 100 });
+  const plans = faultPlan({ members: 1, kinds: ["lostReply"], durationMs: 100 });
   const property = fc.property(plans, async (faults) => {
     await simulate({ members: 1, seeds: 1, faults, shrink: false, out }, async ({ connect, sleep }) => {
       const client = new Etcd3(connect());

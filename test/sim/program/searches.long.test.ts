@@ -12,7 +12,7 @@ import { election, StaleLeader } from "./election.ts";
 import { failureOf, stepsOf } from "./kit.ts";
 
 test("an election without a fence is caught (and explained)", async () => {
-  const options = { seeds: 100, faults: ["partitions", "crashes", "pauses"] } as const;
+  const options = { seeds: 100, faults: ["partitions", "crashes", "pause"] } as const;
   const failure = await failureOf(options, election({ isFenced: false }));
   const { message, seed, faults, report = "" } = failure;
   expect(failure.cause).toBeInstanceOf(StaleLeader);

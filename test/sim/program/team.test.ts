@@ -22,7 +22,7 @@ test("the set-up runs before the first fault, and generated faults spare its cli
     await admin.put("key").value("value");
     return admin;
   };
-  const faults = ["lostReplies", "criticalMoments", "slowClients"] as const;
+  const faults = ["lostReply", "criticalMoments", "slowClients"] as const;
   const runs = await simulate({ ...one, seeds: 4, faults, setup }, async ({ connect, sleep }, admin) => {
     const app = new Etcd3(connect("app"));
     await sleep(5_000);

@@ -113,7 +113,7 @@ export class StorePrograms {
       });
       if (interruption.aborted) throw new ClusterError("interrupted before the cluster was ready");
       if (exitCode === 0) continue;
-      const problem = signal.aborted ? "did not end in time; raise startMs" : "failed; correct the command";
+      const problem = signal.aborted ? "did not end in time; raise limits.startMs" : "failed; correct the command";
       const output = logExcerpt(`${stdout}\n${stderr}`.split("\n"));
       throw new OptionError(`${this.#store.file.name}: initialize: ${programOf(words)} ${problem}\n${output}`);
     }

@@ -10,7 +10,7 @@ import { Mistake } from "../../../../scenarios/invariants/mistake.ts";
 import type { WatchedRun } from "../../../../scenarios/invariants/raft/raft-watch.ts";
 import { isStateLine, StateLines } from "../../../../scenarios/invariants/raft/state-lines.ts";
 import type { Plan } from "../../../../scenarios/plan/plan.ts";
-import { contractOf, excepts } from "../../../../scenarios/store/contract.ts";
+import { excepts } from "../../../../scenarios/store/contract.ts";
 import type { Store } from "../../../../scenarios/store/store.ts";
 import { errorOf, errorText, type StoreSource } from "../../../../scenarios/store/store-error.ts";
 import { isTrial } from "../../../../scenarios/store/trial.ts";
@@ -120,8 +120,7 @@ export function withRequiredStates(store: Store, plan: Plan, states: NodeStates 
 }
 
 function watchedRunOf(store: Store, { plan, nowMs }: Stage): WatchedRun {
-  const contract = contractOf(store);
-  return { names: plan.members.map(({ name }) => name), nowMs, excepts: (name) => excepts(contract, name) };
+  return { names: plan.members.map(({ name }) => name), nowMs, excepts: (name) => excepts(store, name) };
 }
 
 const isOver = ({ world }: Surroundings): boolean => world()?.run.outcome !== undefined;

@@ -9,7 +9,7 @@ export default store({
   nodes: 1,
   ports: ["http", "tcp", "closed"],
   promises: ["linearizable-writes", "linearizable-reads"],
-  exceptFaults: ["kill", "powerLoss"],
+  except: { kill: "it promises no durability", powerLoss: "it promises no durability" },
   start: ({ host, ports }) => ["kv", `${host}:${ports.http}`, `${host}:${ports.tcp}`],
   connect: ({ host, ports }) => `http://${host}:${ports.http}/keys/`,
   async setUp(url, [node]) {

@@ -36,10 +36,12 @@ export default store({
   ports: ["client"],
   promises: ["linearizable-writes", "linearizable-reads", "durable"],
   failoverMs: varies === "failover" && flaw === "no-sync" ? 300 : 200,
-  stopMs,
   logs: ["*.log"],
   // Low limits keep the runs with a leak short.
-  mayGrow: server === "large-pool" ? {} : { goroutines: 40, descriptors: 5, memoryMb: server === "cache" ? 10 : 1 },
+  limits: {
+    stopMs,
+    ...(server !== "large-pool" && { goroutines: 40, descriptors: 5, memoryMb: server === "cache" ? 10 : 1 }),
+  },
   prepare: ({ host, ports, directory }) => writeFileSync(`${directory}/config`, `${host}:${ports.client} ${directory}/log`),
   start: ({ directory }) => ["env", `FLAW=${flaw}`, "tiny", `${directory}/config`],
   async connect({ host, ports }) {

@@ -23,7 +23,7 @@ export default store({
   ports: ["client"],
   promises: ["linearizable-writes", "linearizable-reads", "durable"],
   failoverMs: 200,
-  valueBytesMax: 100,
+  limits: { valueBytesMax: 100 },
   start: ({ host, ports, directory }) => ["released", `${host}:${ports.client}`, directory],
   async connect({ host, ports }) {
     const socket = connect(ports.client, host).on("error", () => socket.destroy());

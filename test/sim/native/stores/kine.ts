@@ -12,8 +12,7 @@ export default store({
   nodes: 1,
   ports: ["grpc"],
   promises: ["linearizable-writes", "linearizable-reads", "durable"],
-  // kine documents that a power loss can undo its last writes.
-  exceptFaults: ["powerLoss"],
+  except: { powerLoss: "kine documents that a power loss can undo its last writes" },
   go: { kine: "github.com/k3s-io/kine@v0.17.6" },
   start: ({ host, ports }) => ["kine", "--listen-address", `${host}:${ports.grpc}`, "--metrics-bind-address", "0"],
 

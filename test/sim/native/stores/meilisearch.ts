@@ -23,7 +23,7 @@ export default store({
   nodes: 1,
   ports: ["http"],
   promises: ["linearizable-writes", "linearizable-reads", "durable"],
-  needsRestartAfterDiskError: true,
+  except: { "disk-recovery": "it needs a restart after a disk error" },
   version: ["meilisearch", "--version"],
   install: "micromamba install -c conda-forge meilisearch",
   start: ({ host, ports, directory }) => [

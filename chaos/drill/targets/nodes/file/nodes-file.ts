@@ -9,6 +9,7 @@ import { messageOf } from "../../../../../core/text.ts";
 import { hideSecretsAmong } from "../../../../../reports/secrets.ts";
 import { faultNameShape, kindsNamed, nodesMenu } from "../../../../../scenarios/plan/fault-names.ts";
 import type { CountedKind } from "../../../../../scenarios/plan/fault-traits.ts";
+import { upgradedFaultNames } from "../../../../../scenarios/plan/upgrade-names.ts";
 import { valuesInWords } from "../../../../../scenarios/secrets/command-values.ts";
 import type { NamedValue } from "../../../../../scenarios/secrets/secrets.ts";
 import {
@@ -169,6 +170,9 @@ export function readNodesFile(path: string): NodesFile {
       if (alias.resolve(document) === undefined) throw errorAt(alias.range?.[0] ?? 0, `*${alias.source} has no anchor`);
     },
   });
+  const allow = document.get("allow");
+  for (const item of yaml.isSeq(allow) ? allow.items.filter(yaml.isScalar) : [])
+    if (typeof item.value === "string") item.value = upgradedFaultNames(item.value)[0];
   const written: Written = valuesOf(document, errorAt);
   hideSecretsAmong(valuesIn(written));
   refuse(file(written, ""));
