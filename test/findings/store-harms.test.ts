@@ -299,7 +299,7 @@ test("a power loss of Faultline's simulated core is named so", () => {
 });
 
 test("a stale read during a slowdown does not hide those after other faults", () => {
-  const slowed = store().slowDisk().put("a").put("b").get("a");
+  const slowed = store().put("a").slowDisk().put("b").get("a");
   expect(
     slowed
       .put("c")

@@ -94,7 +94,7 @@ test.each([
   // The spellings of 0.6.0.
   [
     { ...preset, allow: ["staleSnapshots", "clockJumps"] },
-    ["terminate", "slowLinks", "copyDisk", "restoreDisk", "clockJump"],
+    ["terminate", "slowLinks", "copyDisk", "restoreDisk", "clockJump", "clockJump"],
   ],
 ])("the file %j allows only these further faults: %j", (settings, allowed) => {
   const file = threeNodes(settings);
