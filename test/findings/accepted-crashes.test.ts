@@ -79,7 +79,7 @@ test.for<[string, Exit, { readonly [line: string]: number }]>([
   );
 });
 
-test("a released record of version 4 excuses a crash only if that still has its text", () => {
+test("a released record of version 4 opens, and excuses no crash whose signature is now more exact, or vague", () => {
   const records: { readonly [log: string]: object } = JSON.parse(
     readFileSync(join(import.meta.dirname, "released/version-4.json"), "utf8"),
   );
@@ -87,5 +87,5 @@ test("a released record of version 4 excuses a crash only if that still has its 
     const files = { "known/a/plan.json": serialisePlan(quietPlan([])), "known/a/cause.json": JSON.stringify(record) };
     return [name, open(temporaryFolder(files)).nameOf(crashOf(recordedLog(name))) !== undefined];
   });
-  expect(Object.fromEntries(areExcused)).toEqual({ "c-assert": false, "c-free": true });
+  expect(Object.fromEntries(areExcused)).toEqual({ "c-assert": false, "c-free": false });
 });

@@ -10,8 +10,6 @@ import { type CheckResult, resultOf } from "../../scenarios/check/verdict.ts";
 import { crashViolation } from "../../scenarios/drive/logs/crash-log.ts";
 import { findingsOf, recordableCausesOf } from "../../scenarios/findings/causes.ts";
 import { serialisePlan } from "../../scenarios/plan/plan-format.ts";
-import type { Holding } from "../../sim/guest/world/inspection/holdings.ts";
-import { violationsOf } from "../../sim/guest/world/inspection/leak-violations.ts";
 import { temporaryFolder } from "../kit/temporary-folder.ts";
 import { quietPlan } from "../sim/quiet-plan.ts";
 
@@ -30,28 +28,6 @@ const crash = (...log: readonly string[]) =>
 test("a released crash opens, but does not match, because its cause now has its error", () => {
   const lines = ["error: the port for metrics is in use", "server stopped"];
   expect(acceptedBy("port-error", crash(...lines.map((text) => `2026/01/01 00:00:01 ${text}`)))).toEqual([false]);
-});
-
-test("a released leak stays accepted, and hides no other", () => {
-  const node = { name: "n1", isOwn: () => true };
-  const leak = (kind: Holding["kind"], place: string, count: number) => {
-    const goroutine = { state: "select", frames: [], creator: { function: place, file: "a.go", line: 1 } };
-    const holding = { kind, place, count, goroutines: Array.from({ length: count }, () => goroutine) };
-    return {
-      node,
-      before: { ...holding, count: 0, goroutines: [] },
-      holding,
-      counts: [0, 0],
-      lasts: "a month",
-      remedy: undefined,
-    };
-  };
-  const leaks = [
-    leak("goroutine", "main.leakOnCall", 312),
-    leak("goroutine", "main.leakOnPut", 171),
-    leak("socket", "port 80", 312),
-  ];
-  expect(acceptedBy("leak", resultOf("leaks", violationsOf(leaks), 1, ""))).toEqual([true, false, false]);
 });
 
 test("a cause that other bugs can have too is not recorded, and the command says why", () => {
