@@ -1,8 +1,8 @@
 /*
- * Builds a release from the history of Git.
+ * Builds a release from the history of Git, with the libraries of its own lock file. It needs an npm registry.
  */
 import { execFileSync } from "node:child_process";
-import { symlinkSync } from "node:fs";
+import { withCertificates } from "./build.ts";
 import { join } from "node:path";
 
 const root = join(import.meta.dirname, "../..");
@@ -11,8 +11,7 @@ const root = join(import.meta.dirname, "../..");
 export function buildRelease(commit: string, directory: string): string {
   execFileSync("git", ["archive", "--output", join(directory, "sources.tar"), commit], { cwd: root });
   execFileSync("tar", ["-xf", "sources.tar"], { cwd: directory });
-  symlinkSync(join(root, "node_modules"), join(directory, "node_modules"));
-  // The types of today's dependencies may differ.
+  execFileSync("npm", ["ci", "--ignore-scripts", "--prefer-offline"], { cwd: directory, env: withCertificates() });
   execFileSync(process.execPath, ["node_modules/typescript/bin/tsc", "-b", "--noCheck"], { cwd: directory });
   return directory;
 }

@@ -57,19 +57,3 @@ test.each(Object.keys(combinations))("%s", async (name) => {
 test("toHold", () =>
   fc.assert(fc.asyncProperty(kvHistory(), async (events) => void expect(events).toHold()), { numRuns: 10 }));
 `;
-
-/** In the form that the manual of 0.5.0 shows. The path and the plan are those of that release. */
-export const releasedTest = `
-import * as fc from "fast-check";
-import { faultPlan } from "faultline/check";
-import { expect, test } from "vitest";
-
-test("a seed and a path keep their plan", () => {
-  const property = fc.property(faultPlan(), (plan) => plan.length < 2);
-  const limit = { interruptAfterTimeLimit: 250_000, markInterruptAsFailure: true };
-  const path = "0:1:1:1:1:2:2:2";
-  const counterexample = [[{"atMs":0,"fault":{"fault":"isolate","target":"n2"},"forMs":1},{"atMs":0,"fault":{"fault":"isolate","target":"n2"},"forMs":1}]];
-  expect(fc.check(property, { seed: 4, ...limit })).toMatchObject({ counterexamplePath: path, counterexample });
-  expect(fc.check(property, { seed: 4, path, endOnFailure: true })).toMatchObject({ counterexample });
-});
-`;

@@ -9,7 +9,7 @@ import { join } from "node:path";
 import { beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { type Command, commandsOf, firstUses, manualPage, readme, shells } from "../kit/readme-commands.ts";
 import { examples } from "./examples.ts";
-import { combinationsTest, releasedTest, typedUses } from "./fast-check-files.ts";
+import { combinationsTest, typedUses } from "./fast-check-files.ts";
 import { UserProject } from "./user-project.ts";
 
 export interface Setting {
@@ -101,19 +101,17 @@ export function describeFirstSteps(settingOf: () => Setting): void {
     describeFastCheck(() => project);
   });
 
-  describe("in a project that does not list fast-check", { timeout: stepMsMax }, () => {
+  describe("in a project with fast-check 4", { timeout: stepMsMax }, () => {
     let project: UserProject;
     beforeAll(async () => {
-      project = await newProject("unlisted");
-      await project.run("npm install -D vitest etcd3", "npx faultline init --in-process register");
+      project = await newProject("version-4");
+      await project.run("npm install -D vitest etcd3 fast-check@4", "npx faultline init --in-process register");
       repair(project);
       for (const { file, code } of propertyExamples) project.write(file, code);
     }, stepMsMax);
 
-    test("a released test gets version 4, and the examples pass with it", async () => {
-      project.write("released.test.ts", releasedTest);
-      expect(project.read("package.json")).not.toContain("fast-check");
-      expect(await project.run("npx vitest run")).toMatch(/Tests +4 passed/);
+    test("the examples pass", async () => {
+      expect(await project.run("npx vitest run")).toMatch(/Tests +3 passed/);
     });
 
     describeFastCheck(() => project);

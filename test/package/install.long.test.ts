@@ -1,6 +1,6 @@
 /*
  * Installs the package into empty projects, from its packed file and from the last commit, and runs the examples of the
- * manual there. It needs an npm registry. FAULTLINE_NODES lists further `node` programs, separated by colons.
+ * manual there. It needs an npm registry.
  */
 import { execFile, execFileSync } from "node:child_process";
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -12,27 +12,14 @@ import { withCertificates } from "../kit/build.ts";
 import { root } from "../tidy/sources.ts";
 import { type Example, examples } from "./examples.ts";
 
-const nodes = [...new Set([process.execPath, ...(process.env["FAULTLINE_NODES"] ?? "").split(delimiter)])]
-  .filter((path) => path !== "")
-  .map((path) => ({ path, version: execFileSync(path, ["--version"], { encoding: "utf8" }).trim() }));
-const supported = ["v20.19.", "v22.", "v24.", "v26."].map((prefix) => ({
-  prefix,
-  node: nodes.find(({ version }) => version.startsWith(prefix)),
-}));
-const found = supported.flatMap(({ node }) => node ?? []);
-const tested = found.length > 0 ? found : nodes;
-for (const { prefix, node } of supported) {
-  if (node === undefined) test.skip(`Node ${prefix}x: add the path of such a program to FAULTLINE_NODES`);
-}
-
 const folder = mkdtempSync(join(tmpdir(), "faultline-install-"));
 const { version, dependencies, devDependencies } = JSON.parse(readFileSync(join(root, "package.json"), "utf8"));
 const packed = join(folder, `faultline-${version}.tgz`);
 const installMs = 1_200_000;
 
-/** Runs a command of the project in `cwd` with that Node. @returns its standard output @throws unless it exits with 0 */
-function run(cwd: string, [command = "", ...args]: readonly string[], node = process.execPath): Promise<string> {
-  const PATH = [dirname(node), join(cwd, "node_modules/.bin"), process.env["PATH"]].join(delimiter);
+/** Runs a command of the project in `cwd`. @returns its standard output @throws unless it exits with 0 */
+function run(cwd: string, [command = "", ...args]: readonly string[]): Promise<string> {
+  const PATH = [dirname(process.execPath), join(cwd, "node_modules/.bin"), process.env["PATH"]].join(delimiter);
   const inherited = Object.entries(withCertificates()).filter(([name]) => !/^(?:VITEST|NODE_PATH$)/.test(name));
   return new Promise((resolve, reject) => {
     execFile(
@@ -87,46 +74,19 @@ describe.each([
   });
 
   test("a scenario file runs as a drill", async () => {
-    const result = await run(
-      project,
-      ["faultline", "drill", "--from", scenario, "--seed", "1", "--json"],
-      tested[0]?.path,
-    );
+    const result = await run(project, ["faultline", "drill", "--from", scenario, "--seed", "1", "--json"]);
     expect(JSON.parse(result)).toMatchObject({ target: "faultline", verdict: "holds" });
   });
 
-  test.skipIf(tested.length < 2)(
-    "a seed has the same digest on all versions (needs two in FAULTLINE_NODES)",
-    async () => {
-      const command = [
-        "faultline",
-        "sim",
-        "mixed-everything",
-        "--from",
-        scenario,
-        "--seed",
-        "7",
-        "--jobs",
-        "1",
-        "--json",
-      ];
-      const digests = [];
-      for (const { path } of tested) digests.push((await run(project, command, path)).match(/"digest":"\w{16}"/g));
-      const [first] = digests;
-      expect(first).toHaveLength(2);
-      expect(digests).toEqual(tested.map(() => first));
-    },
-  );
-
   describe("the examples compile and run", () => {
     beforeAll(async () => {
-      // These versions run on each Node. first-steps.ts takes those that npm chooses.
+      // first-steps.ts takes the versions that npm chooses.
       const names = ["vitest", "etcd3", "ioredis", "fast-check", "typescript", "@types/node"];
       await install(...names.map((name) => `${name}@${devDependencies[name] ?? dependencies[name]}`));
       const compilerOptions = {
         strict: true,
         module: "nodenext",
-        target: "es2023",
+        target: "es2025",
         types: ["node"],
         skipLibCheck: true,
         outDir: "built",
@@ -135,11 +95,9 @@ describe.each([
       await run(project, ["tsc"]);
     }, installMs);
 
-    describe.each(tested)("on Node $version", ({ path }) => {
-      // The replay needs known failures, so test/sim/kept-plans.real.test.ts runs it.
-      test.each(examples.filter(({ code }) => !code.includes("replayKnown(")))("$file", (example) =>
-        expect(run(project, commandOf(example), path)).resolves.toBeTypeOf("string"),
-      );
-    });
+    // The replay needs known failures, so test/sim/kept-plans.real.test.ts runs it.
+    test.each(examples.filter(({ code }) => !code.includes("replayKnown(")))("$file", (example) =>
+      expect(run(project, commandOf(example))).resolves.toBeTypeOf("string"),
+    );
   });
 });

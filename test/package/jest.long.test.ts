@@ -20,8 +20,9 @@ describe.each([29, 30])("Jest %i", (version) => {
     for (const [file, text] of Object.entries(jestProject)) writeFileSync(join(cwd, file), text);
     await run("npm", ["pack", "--ignore-scripts", root]);
     const packed = readdirSync(cwd).flatMap((file) => (file.endsWith(".tgz") ? `./${file}` : []));
-    const tools = [`jest@${version}`, `@types/jest@${version}`, "ts-jest@29", "typescript@5", "@types/node@22"];
-    await run("npm", ["install", "--ignore-scripts", "--no-audit", ...packed, ...tools, "etcd3@1.1.2"]);
+    const tools = [`jest@${version}`, `@types/jest@${version}`, "ts-jest@29", "typescript@5", "@types/node@26"];
+    // Version 5 of fast-check has only ES modules, so the tests in CommonJS need version 4.
+    await run("npm", ["install", "--ignore-scripts", "--no-audit", ...packed, ...tools, "etcd3@1.1.2", "fast-check@4"]);
   }, 1_200_000);
   afterAll(() => rmSync(cwd, { recursive: true }));
 
@@ -37,9 +38,8 @@ describe.each([29, 30])("Jest %i", (version) => {
     expect((await run("npx", ["tsc"])).stdout).toBe("");
   });
 
-  // Version 5 has only an ES module.
-  test("module.test.mjs also passes with the project's own, newest fast-check", async () => {
-    await run("npm", ["install", "--ignore-scripts", "--no-audit", "fast-check"]);
+  test("module.test.mjs also passes with the newest fast-check", async () => {
+    await run("npm", ["install", "--ignore-scripts", "--no-audit", "fast-check@latest"]);
     const { stderr } = await run("npx", ["jest", "module.test.mjs", "-t", "fast-check"], "--experimental-vm-modules");
     expect(stderr).toMatch(/Tests: .* 1 passed/);
   });

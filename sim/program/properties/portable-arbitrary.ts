@@ -2,9 +2,6 @@
  * The type of the arbitraries that "faultline/check" exports. The user's fast-check may be another copy than ours, of
  * version 4 or 5. Each accepts the arbitraries of the other at run time, but their classes have private members, so the
  * compiler does not. This type therefore names no class of fast-check.
- *
- * Version 4 must stay a dependency, and not a peer. A project that does not list fast-check then imports our copy, while
- * a range of peers would give it version 5, which has no default export. A seed also keeps its plans.
  */
 import type { Arbitrary } from "fast-check";
 
