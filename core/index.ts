@@ -92,4 +92,3 @@ export type { DoubtfulBytes } from "./storage/log-store.ts";
 export { frameEnd, hasEmptySector } from "./storage/record.ts";
 export { damagedRecordText, openRecord, recordChecksumBytes, sealRecord } from "./storage/record-checksum.ts";
 export { installedAtName } from "./storage/snapshot.ts";
-export { withFields } from "./with-fields.ts";

@@ -95,7 +95,7 @@ export class MemberProcess {
   /** Time of the first tick. */
   #startedMs: number | undefined;
   #markRenewal: MarkRenewal | undefined;
-  #end: (exitCode: ProcessEnd) => void = () => {};
+  readonly #end = Promise.withResolvers<ProcessEnd>();
   #ending = false;
   #isServing = false;
   #stopTickAdvance: () => void = () => {};
@@ -137,9 +137,7 @@ export class MemberProcess {
     this.#start = start;
     this.#member = core.member;
     this.#clock = core.clock;
-    this.ended = new Promise((resolve) => {
-      this.#end = resolve;
-    });
+    this.ended = this.#end.promise;
     const { flags, directory, log, tlsBySide, tokens } = start;
     this.#passwords = this.#createPasswords();
     this.#network = this.#createNetwork(core.checksum);
@@ -439,9 +437,9 @@ export class MemberProcess {
     this.#ending = true;
     // systemd would kill a process that announces its end and then continues.
     if (!isRestart) this.#start.serviceManager.stopping();
-    shutdown().then(this.#end, (error: unknown) => {
+    shutdown().then(this.#end.resolve, (error: unknown) => {
       this.#start.log.fatal("cannot stop in order", { error: messageOf(error) });
-      this.#end(exitCodes.failed);
+      this.#end.resolve(exitCodes.failed);
     });
   }
 
@@ -569,7 +567,7 @@ export class MemberProcess {
       .stop(0)
       .catch((error: unknown) => this.#start.log.error("cannot close connections", { error: messageOf(error) }));
     this.#closeRest();
-    this.#end(exitCodeOf[reason.kind]);
+    this.#end.resolve(exitCodeOf[reason.kind]);
   }
 
   #closeRest(): void {

@@ -18,12 +18,9 @@ const roomShareOfLimit = 1 / 8;
 const growthPercentMin = 30;
 const growthPercentMax = 300;
 
-/** V8 prints an error for a flag that it does not know, so later releases keep their defaults. */
-const nodeMajorMax = 26;
-
 /** Call it after the modules are loaded. Once a flag has changed, V8 rejects the stored bytecode of Node's own modules. */
 export function tuneV8(): void {
-  if (Number.parseInt(process.versions.node, 10) > nodeMajorMax || /--heap[-_]growing/.test(nodeOptions())) return;
+  if (/--heap[-_]growing/.test(nodeOptions())) return;
   // V8 reads the flag at the end of each full collection.
   const adjust = (): void => {
     const percent = heapGrowthPercent({ usedBytes: getHeapStatistics().used_heap_size, limitBytes: heapLimitBytes() });

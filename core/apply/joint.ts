@@ -15,7 +15,6 @@ import { utf8Decode, utf8Encode } from "../bytes/bytes.ts";
 import type { RefusalName } from "../errors.ts";
 import { compareIds, hexOf, type MemberId, memberIdOf } from "../ids.ts";
 import type { MemberRecord } from "../request.ts";
-import { withFields } from "../with-fields.ts";
 import type { ReconfigureCommand } from "./command.ts";
 
 /**
@@ -58,8 +57,8 @@ export function afterChange(
   change: ReconfigureCommand,
 ): { readonly records: readonly MemberRecord[]; readonly leaving: readonly MemberId[] } {
   const stay = known.map((record): MemberRecord => {
-    if (change.promote.includes(record.memberId)) return withFields(record, { isLearner: false });
-    return change.demote.includes(record.memberId) ? withFields(record, { isLearner: true, wasVoter: true }) : record;
+    if (change.promote.includes(record.memberId)) return { ...record, isLearner: false };
+    return change.demote.includes(record.memberId) ? { ...record, isLearner: true, wasVoter: true } : record;
   });
   const come = change.add.map(
     ({ memberId, peerUrls, isLearner }): MemberRecord => ({ memberId, name: "", peerUrls, clientUrls: [], isLearner }),

@@ -19,7 +19,6 @@ import type { Backend } from "../ports.ts";
 import { isSameList } from "../raft/cluster-configuration.ts";
 import type { Configuration } from "../raft/message.ts";
 import type { Answer, MemberRecord } from "../request.ts";
-import { withFields } from "../with-fields.ts";
 import type { ConfigurationRequest, ReconfigureCommand } from "./command.ts";
 import { afterChange, decodeJoint, encodeJoint, type Joint, jointKey, refusalOfReconfigure } from "./joint.ts";
 
@@ -114,7 +113,7 @@ export class Membership {
     const { name, clientUrls } = attributes;
     // A member publishes its attributes at every start, and they rarely change.
     if (name === record.name && isSameList(clientUrls, record.clientUrls)) return true;
-    const published = withFields(record, { name, clientUrls });
+    const published = { ...record, name, clientUrls };
     this.#store(published);
     this.#known = this.#known.map((other) => (other.memberId === memberId ? published : other));
     return true;
@@ -220,7 +219,7 @@ export class Membership {
   #change(memberId: MemberId, changes: Partial<MemberRecord>): void {
     this.#known = this.#known.map((record) => {
       if (record.memberId !== memberId) return record;
-      const changed = withFields(record, changes);
+      const changed = { ...record, ...changes };
       this.#store(changed);
       return changed;
     });

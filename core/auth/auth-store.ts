@@ -17,7 +17,6 @@ import { reached } from "../coverage/reached.ts";
 import type { RefusalName } from "../errors.ts";
 import type { Backend, Bucket } from "../ports.ts";
 import type { AuthAnswer, KeyRange, Permission } from "../request.ts";
-import { withFields } from "../with-fields.ts";
 import type { AuthChange } from "./change.ts";
 import { decodeRole, decodeUser, encodeRole, encodeUser, passwordStampOf, type Role, type User } from "./record.ts";
 import { allRights, type Interval, intervalOf, Rights, type UserRights } from "./rights.ts";
@@ -253,14 +252,14 @@ export class AuthStore {
         return true;
       case "userChangePassword": {
         const user = this.#knownUser(change.name);
-        this.#storeUser(withFields(user, { passwordHash: user.noPassword ? "" : change.passwordHash }));
+        this.#storeUser({ ...user, passwordHash: user.noPassword ? "" : change.passwordHash });
         this.tokens.dropUser(change.name);
         return true;
       }
       case "userGrantRole": {
         const user = this.#knownUser(change.name);
         if (user.roles.includes(change.role)) return false;
-        this.#storeUser(withFields(user, { roles: [...user.roles, change.role].sort(compareNames) }));
+        this.#storeUser({ ...user, roles: [...user.roles, change.role].sort(compareNames) });
         return true;
       }
       case "userRevokeRole":
@@ -311,7 +310,7 @@ export class AuthStore {
   }
 
   #takeRole(user: User, role: string): void {
-    this.#storeUser(withFields(user, { roles: user.roles.filter((other) => other !== role) }));
+    this.#storeUser({ ...user, roles: user.roles.filter((other) => other !== role) });
   }
 
   #storeUser(user: User): void {

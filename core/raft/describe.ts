@@ -27,7 +27,5 @@ export function describeData(data: Uint8Array): string {
   const shown = data.subarray(0, shownBytesMax);
   const end = data.length > shownBytesMax ? "…" : "";
   if (shown.every((byte) => byte >= 0x20 && byte < 0x7f)) return `"${String.fromCharCode(...shown)}"${end}`;
-  let hex = "0x";
-  for (const byte of shown) hex += byte.toString(16).padStart(2, "0");
-  return hex + end;
+  return `0x${shown.toHex()}${end}`;
 }

@@ -4,7 +4,6 @@
  */
 import type { Input } from "../input.ts";
 import type { PeerMessage } from "../peer/message.ts";
-import { withFields } from "../with-fields.ts";
 
 const raftInputs: ReadonlySet<Input["type"]> = new Set(["tick", "peerLink", "writeDone", "backendSynced"]);
 const stateQueries: ReadonlySet<PeerMessage["type"]> = new Set([
@@ -37,7 +36,7 @@ export class HeldInputs {
 
   /** Returns the inputs in the order of their arrival, as if they arrived now. */
   release(nowMs: number): readonly Input[] {
-    const inputs = this.#inputs.map((input) => withFields(input, { nowMs }));
+    const inputs = this.#inputs.map((input) => ({ ...input, nowMs }));
     this.#inputs = [];
     return inputs;
   }

@@ -25,7 +25,6 @@ import type { AppendRejected, Configuration, SnapshotChunk, SnapshotChunkReply }
 import type { Raft } from "../raft/raft.ts";
 import { SnapshotInbox, SnapshotOutbox } from "../storage/snapshot.ts";
 import type { WatchHub } from "../watch/hub.ts";
-import { withFields } from "../with-fields.ts";
 import type { Applier } from "./applier.ts";
 import type { LogWriter } from "./log-writer.ts";
 import type { Outbox } from "./outbox.ts";
@@ -202,7 +201,7 @@ export class Snapshots {
   }
 
   #send(chunk: SnapshotChunk): void {
-    this.#outbox.send(withFields(chunk, { lineage: this.#raft.lineage }));
+    this.#outbox.send({ ...chunk, lineage: this.#raft.lineage });
   }
 
   // ---- receiving ---------------------------------------------------------------------------------------------
@@ -215,7 +214,7 @@ export class Snapshots {
     // Only one change of the backend at a time. The leader sends the chunk again.
     if (this.#sync !== undefined || this.#applier.isBusy || this.#hub.isNotifying) return;
     const { reply, complete } = this.#in.receive(chunk);
-    if (reply !== undefined) this.#outbox.send(withFields(reply, { term: this.#raft.term }));
+    if (reply !== undefined) this.#outbox.send({ ...reply, term: this.#raft.term });
     if (complete === undefined) return;
     this.#in.finish();
     this.received.set(chunk.from, (this.received.get(chunk.from) ?? 0) + 1);

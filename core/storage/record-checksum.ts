@@ -51,7 +51,7 @@ export function openRecord(
 
 /** Names a record for an operator. The key is in hex, because it may be damaged. */
 export function damagedRecordText(bucket: Bucket, key: Uint8Array): string {
-  const hex = Array.from(key.subarray(0, 32), (byte) => byte.toString(16).padStart(2, "0")).join("");
+  const hex = key.subarray(0, 32).toHex();
   return `record ${hex} of bucket "${bucket}" is damaged: its checksum is wrong`;
 }
 

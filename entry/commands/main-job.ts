@@ -17,7 +17,6 @@ import { defaultOut, flag } from "../../reports/cli/flags.ts";
 import { chooseRuns, countOf, rangeFrom, rangeText, requireAtMost, type SeedRange } from "../../reports/cli/seeds.ts";
 import { madeFaultsText } from "../../reports/explain/account-text.ts";
 import type { JudgedCampaign } from "../../reports/explain/campaign/campaign.ts";
-import { groupBy } from "../../reports/explain/groups.ts";
 import { details, row } from "../../reports/explain/screen.ts";
 import { requireWritableDirectory } from "../../reports/files/output.ts";
 import { amountText, countText, durationText } from "../../reports/html.ts";
@@ -106,7 +105,7 @@ function simulatedSeeds({ seeds, out }: Flags, counter: CoverageCounter, signal:
   const world = new SimulatedWorld({ out, mode: defaultMode, signal });
   const caught = new Set<string>();
   const run = async (sink: RunSink): Promise<void> => {
-    const pool = new Pool({ jobs: defaultJobs(), mode: defaultMode, signal, plannedRuns: batches.length });
+    const pool = new Pool({ jobs: defaultJobs(), mode: defaultMode, signal });
     try {
       for await (const finished of pool.run(batches)) {
         counter.add(finished);
@@ -141,7 +140,9 @@ function tableOf({ runs, unlisted = [] }: JudgedCampaign): string {
     ...runs.map(({ summary }) => ({ ...summary, runs: 1 })),
     ...unlisted.map((totals) => ({ ...totals, world: "sim", verdict: "holds" })),
   ];
-  const groups = groupBy(rows, ({ world, scenario }) => `${world === "sim" ? "simulated" : "processes"}  ${scenario}`);
+  const groups = [
+    ...Map.groupBy(rows, ({ world, scenario }) => `${world === "sim" ? "simulated" : "processes"}  ${scenario}`),
+  ];
   const cells = groups.map(([name, group]) => {
     const sum = (value: (row: (typeof rows)[number]) => number): number =>
       group.reduce((total, row) => total + value(row), 0);

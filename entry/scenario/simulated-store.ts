@@ -31,7 +31,7 @@ export interface SimulatedStore extends PlanSource {
 
 /** The tests of a process share the thread, so none of them may end it. */
 const { signal } = new AbortController();
-const pool = new Pool({ jobs: 1, mode: defaultMode, plannedRuns: 0, areRunsLong: true, signal });
+const pool = new Pool({ jobs: 1, mode: defaultMode, areRunsLong: true, signal });
 const stores = new Map<string, Promise<SimulatedStore>>();
 
 /** Compiles each target once. @param out gets a run without faults that fails @throws an error for the user */

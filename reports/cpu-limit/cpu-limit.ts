@@ -39,13 +39,12 @@ interface Attempt {
 }
 
 // A sandbox replaces these later.
-const { nextTick } = process;
+const { nextTick, threadCpuUsage } = process;
 const { wait } = Atomics;
-const cpuUsage: typeof process.cpuUsage = Reflect.get(process, "threadCpuUsage") ?? process.cpuUsage;
 
-/** The CPU time of this thread. On Node 20, it includes that of the other threads. */
+/** The CPU time of this thread. */
 export function cpuNowMs(): number {
-  const { user, system } = cpuUsage();
+  const { user, system } = threadCpuUsage();
   return (user + system) / 1_000;
 }
 

@@ -19,7 +19,6 @@ import {
   shortened,
   withShortLeases,
 } from "../explain/explanation.ts";
-import { groupBy } from "../explain/groups.ts";
 import { titlesIn } from "../explain/history/node-titles.ts";
 import { type ShownEvent, shownHistoryOf } from "../explain/history/shown-history.ts";
 import { ownTimesOf } from "../explain/history/summary.ts";
@@ -81,7 +80,7 @@ function outcomeOf(run: PicturedRun): Pick<Explanation, "name" | "sentence"> {
   if (undecided.length > 0) {
     // An early end explains what the other checks lack.
     const end = undecided.filter(({ name }) => name === runCompleteCheck);
-    const reasons = groupBy([...new Set([...end, ...undecided])], ({ detail }) => detail).map(
+    const reasons = [...Map.groupBy([...new Set([...end, ...undecided])], ({ detail }) => detail)].map(
       ([detail, group]) => `${group.map(({ name }) => name).join(", ")}: ${detail}.`,
     );
     const name = end.length > 0 ? "the run ended early" : "undecided";

@@ -13,7 +13,6 @@ import type { RunSummary } from "../../scenarios/run.ts";
 import { amountText, countText, durationText } from "../html.ts";
 import { linesOfExcusedFailures } from "./excused-text.ts";
 import { shortened } from "./explanation.ts";
-import { groupBy } from "./groups.ts";
 import { details, firstNames, type Line, row } from "./screen.ts";
 
 /** The words for the three outcomes. */
@@ -69,7 +68,7 @@ const inRecovery = " in the recovery";
 /** One line for the test itself, and one for the recoveries. */
 function linesOfPoints(account: Account): Line[] {
   const { points = [] } = account;
-  const parts = groupBy(points, ({ name }) => (name.endsWith(inRecovery) ? "recoveries" : "test"));
+  const parts = [...Map.groupBy(points, ({ name }) => (name.endsWith(inRecovery) ? "recoveries" : "test"))];
   const each = points.map(({ name, runs, total }) => `${countText(runs)} of ${countText(total)} with ${name}`);
   return [
     ...parts.flatMap(([part, rows]) =>
@@ -83,7 +82,7 @@ function linesOfPoints(account: Account): Line[] {
 
 /** For example "kill, powerLoss at each possible point (12); fullDisk at 3 of 40 points". */
 function pointsText(points: readonly TriedPoints[]): string {
-  const groups = groupBy(points, ({ runs, total }) => (runs === total ? "all" : runs === 0 ? "none" : "some"));
+  const groups = [...Map.groupBy(points, ({ runs, total }) => (runs === total ? "all" : runs === 0 ? "none" : "some"))];
   const texts = groups.map(([share, rows]) => {
     const sumOf = (field: "runs" | "total"): number => rows.reduce((sum, it) => sum + it[field], 0);
     const names = rows.map(({ name }) => name.replace(inRecovery, "")).join(", ");

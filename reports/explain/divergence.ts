@@ -14,7 +14,6 @@ import type {
 import { quoteBytes } from "../../scenarios/history/operation-text.ts";
 import { unreported } from "../../scenarios/history/operations.ts";
 import { valueBeside } from "../../scenarios/workload/texts.ts";
-import { groupBy } from "./groups.ts";
 import { type OperationPair, pairOperations } from "./history/pairs.ts";
 
 /** A change that one member showed for a revision. */
@@ -123,7 +122,7 @@ function* sightingsOf(history: readonly HistoryEvent[], pairs: readonly Operatio
       const { watch, atMs } = event;
       const scope = watched.get(watch);
       const place = { member: scope?.member ?? "", atMs, source: { watch } };
-      for (const [revision, events] of groupBy(event.events, ({ kv }) => kv.modRevision)) {
+      for (const [revision, events] of Map.groupBy(event.events, ({ kv }) => kv.modRevision)) {
         const whole = scope && { whole: { scope, keys: new Set(events.map(({ kv }) => kv.key)) } };
         for (const { type, kv } of events) {
           yield {

@@ -8,7 +8,6 @@ import { memberTitle, ranOnNodes, releasesOf, testedOf, testedText } from "../..
 import type { RunResult } from "../../scenarios/run.ts";
 import { byStoreCheck } from "../../scenarios/workload/index.ts";
 import { amountText, countText, durationText, utcText } from "../html.ts";
-import { groupBy } from "./groups.ts";
 import { linesOfImpacts } from "./impact-table.ts";
 import { type Label, row } from "./screen.ts";
 
@@ -55,7 +54,9 @@ function faultsText(runs: readonly RecordedDrill[]): string {
   const faults = runs.flatMap(({ impacts = [] }) => impacts);
   const [command] = runs.flatMap(({ cluster }) => cluster?.procedure?.command ?? []);
   if (command !== undefined) return `the command ${command}, with ${amountText(faults.length, "outage")}`;
-  const kinds = groupBy(faults, ({ fault }) => fault).map(([name, { length }]) => `${countText(length)} ${name}`);
+  const kinds = [...Map.groupBy(faults, ({ fault }) => fault)].map(
+    ([name, { length }]) => `${countText(length)} ${name}`,
+  );
   return faults.length === 0 ? "no fault" : `${amountText(faults.length, "fault")}: ${kinds.join(", ")}`;
 }
 

@@ -20,7 +20,6 @@ import {
   linesOfSteps,
   shortened,
 } from "./explanation.ts";
-import { groupBy } from "./groups.ts";
 import { repeatLine, slipText } from "./repeat-line.ts";
 import { details, firstRows, indented, type Line, row } from "./screen.ts";
 import { findingOf } from "./verdict.ts";
@@ -83,7 +82,7 @@ export function linesOfChecks(
       ...also.flatMap(({ name, detail }) =>
         row("violated", `${name}: ${shortened(detail)}${shrinking ? " (before shrinking)" : ""}`),
       ),
-      ...groupBy(undecided, ({ detail }) => detail).flatMap(([reason, group]) =>
+      ...[...Map.groupBy(undecided, ({ detail }) => detail)].flatMap(([reason, group]) =>
         details(
           row("unknown", `${group.map(({ name }) => name).join(", ")}: ${reasonText(reason)}`),
           group.every(isConsequence),

@@ -21,7 +21,6 @@ import { isRepairName } from "../../scenarios/plan/faults.ts";
 import { testMachine } from "../../scenarios/plan/folder-plan.ts";
 import { amountText } from "../html.ts";
 import { type Divergence, divergenceOf } from "./divergence.ts";
-import { groupBy } from "./groups.ts";
 import { harmOfRule } from "./rule-names.ts";
 import { firstNames } from "./screen.ts";
 
@@ -112,7 +111,7 @@ function lossIn(history: readonly HistoryEvent[], end: number): string | undefin
   if (!hasEnded(proof.member, proof.called)) return undefined;
   const later = proofs.filter(({ called }) => called >= proof.called);
   // The others have kept the data if one of them ran all the time, or if they are still ahead of that member.
-  const others = groupBy(later, ({ member }) => member).filter(([member]) => member !== proof.member);
+  const others = [...Map.groupBy(later, ({ member }) => member)].filter(([member]) => member !== proof.member);
   const isKept =
     others.some(([member, [first]]) => first.before >= missed.after && !hasEnded(member, first.called)) ||
     firstLateProof(later)?.proof.member === proof.member;

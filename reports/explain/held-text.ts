@@ -7,7 +7,6 @@ import { commandsCheck } from "../../scenarios/folder/run/command-check.ts";
 import { programCheck } from "../../scenarios/program/program-failure.ts";
 import { amountText, countText } from "../html.ts";
 import { shortened } from "./explanation.ts";
-import { groupBy } from "./groups.ts";
 import { details, type Line, row } from "./screen.ts";
 
 /** These checks are the reason for most tests, so they come first, each with its promise. */
@@ -55,7 +54,7 @@ export function linesOfHeld(runsByCheck: Counts): Line[] {
   const ranked = rankedChecks(runsByCheck);
   const [name = "", runs = 0] = ranked[0] ?? [];
   const promise = promises.get(name);
-  const others = groupBy(ranked.slice(promise === undefined ? 0 : 1), ([, count]) => String(count))
+  const others = [...Map.groupBy(ranked.slice(promise === undefined ? 0 : 1), ([, count]) => String(count))]
     .map(([, group], at) => {
       const [[, count]] = group;
       return `${group.map(([check]) => check).join(", ")} in ${at === 0 ? amountText(count, "run") : countText(count)}`;

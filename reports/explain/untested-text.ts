@@ -8,7 +8,6 @@ import { kindsTextOf, shownNameOf } from "../../scenarios/plan/fault-names.ts";
 import type { RunResult } from "../../scenarios/run.ts";
 import { amountText } from "../html.ts";
 import { shortened } from "./explanation.ts";
-import { groupBy } from "./groups.ts";
 import { details, firstNames, firstRows, type Line, row } from "./screen.ts";
 
 /** For example "fault kill: n1 is down already (2 times)". */
@@ -102,7 +101,7 @@ function weightOf({ kind, name, isRequired, isLasting }: Untested, isSearch: boo
 
 /** For example "faults pause, stall; check leases". */
 function namesText(entries: readonly Pick<Untested, "kind" | "name">[]): string {
-  const parts = groupBy(entries, ({ kind }) => kind).map(([kind, group]) => {
+  const parts = [...Map.groupBy(entries, ({ kind }) => kind)].map(([kind, group]) => {
     const names = [...new Set(group.map(({ name }) => shortened(name)))];
     return `${kind}${names.length > 1 ? "s" : ""} ${firstNames(names, namesShownMax)}`;
   });

@@ -12,7 +12,6 @@ import { basename, join } from "node:path";
 import { type AnyPlan, parseAnyPlan } from "../../scenarios/plan/any-plan.ts";
 import { planFileText, serialisePlan } from "../../scenarios/plan/plan-format.ts";
 import { UsageError } from "../exit-code.ts";
-import { groupBy } from "../explain/groups.ts";
 import { syncPathTo } from "../paths.ts";
 import { replaceTextFile, requireWritableDirectory, writingTo } from "./output.ts";
 import { readTextFile } from "./text-file.ts";
@@ -112,7 +111,7 @@ export class KnownFailures {
       writingTo(kept, () => renameSync(this.smallest(name), kept));
       if (files.some((file) => file !== kept)) writingTo(kept, () => syncPathTo(kept));
       for (const file of files) if (file !== kept) rmSync(file, { force: true });
-      for (const [, [, ...further]] of groupBy(this.originals(name), causeHashOf))
+      for (const [, [, ...further]] of Map.groupBy(this.originals(name), causeHashOf))
         for (const file of further) rmSync(file, { force: true });
       return { directory, isNew: !files.includes(kept) };
     });

@@ -7,7 +7,6 @@ import { counted } from "../../core/text.ts";
 import { allChecks } from "../../scenarios/check/all.ts";
 import { type CheckResult, hasEvidence, type Violation } from "../../scenarios/check/verdict.ts";
 import { returnText, watchText } from "../../scenarios/history/operation-text.ts";
-import { groupBy } from "../explain/groups.ts";
 import { pairOperations } from "../explain/history/pairs.ts";
 import { callerOf, type ShownEvent, watcherOf } from "../explain/history/shown-history.ts";
 import { ownTimesOf } from "../explain/history/summary.ts";
@@ -115,7 +114,7 @@ const linkTo = (hash: string, text: string): string =>
 const namesOf = (checks: readonly CheckResult[]): string => escapeHtml(checks.map(({ name }) => name).join(", "));
 
 function undecidedBlocks(checks: readonly CheckResult[]): string[] {
-  return groupBy(checks, ({ detail }) => detail).map(
+  return [...Map.groupBy(checks, ({ detail }) => detail)].map(
     ([reason, group]) =>
       `<div class="violation unknown"><span class="word unknown">? ${namesOf(group)}</span> <span class="quiet">undecided, which counts as failed</span><p>${escapeHtml(reason)}</p></div>`,
   );

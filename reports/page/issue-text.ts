@@ -12,7 +12,6 @@ import { linesOfCluster } from "../explain/cluster-text.ts";
 import { likelyCausesOf, recordOf } from "../explain/drill-record.ts";
 import { drillTrialText } from "../explain/drill-trial.ts";
 import { type ExplainedSummary, firstViolationOf, linesOfSteps } from "../explain/explanation.ts";
-import { groupBy } from "../explain/groups.ts";
 import { heldChecksOf } from "../explain/held-text.ts";
 import { logLinesOf } from "../explain/history/log-steps.ts";
 import { impactTable } from "../explain/impact-table.ts";
@@ -61,15 +60,17 @@ export function issueTextOf(summary: ExplainedSummary, shrunk: RunResult<AnyPlan
   const { name, sentence, origin, advice, steps, cause } = explanation;
   const stacks = [firstViolationOf(shrunk)?.stack, shrunk.goroutines].filter((it) => it !== undefined);
   const endMs = Math.max(...steps.map(({ atMs = 0 }) => atMs));
-  const logs = groupBy(logLinesOf(shrunk.trace ?? [], endMs), ({ member }) => member).flatMap(([member, lines]) => [
-    `${member}:`,
-    codeBlock(
-      lines
-        .slice(-logLinesMax)
-        .map(({ text }) => shortened(text))
-        .join("\n"),
-    ),
-  ]);
+  const logs = [...Map.groupBy(logLinesOf(shrunk.trace ?? [], endMs), ({ member }) => member)].flatMap(
+    ([member, lines]) => [
+      `${member}:`,
+      codeBlock(
+        lines
+          .slice(-logLinesMax)
+          .map(({ text }) => shortened(text))
+          .join("\n"),
+      ),
+    ],
+  );
   const facts = {
     Tested: testedText(testedOf(shrunk)),
     "Found by": `${tool}, in a simulation`,

@@ -19,7 +19,6 @@ import type { RunSummary, TestResult } from "../../scenarios/run.ts";
 import { toolVersion } from "../../scenarios/version.ts";
 import type { JudgedCampaign } from "../explain/campaign/campaign.ts";
 import { runsIn } from "../explain/campaign/totals.ts";
-import { groupBy } from "../explain/groups.ts";
 import { repeatLine } from "../explain/repeat-line.ts";
 import { untestedText } from "../explain/untested-text.ts";
 import { escapeXml } from "../html.ts";
@@ -49,7 +48,7 @@ export const junitOf = (runs: readonly RunSummary[]): string => documentOf(runs.
 export function junitOfCampaign({ runs, unlisted = [], judgement }: JudgedCampaign): string {
   const cases = [
     ...(unlisted.length === 0 ? [] : [{ name: counted(runsIn(unlisted), "more run holds", "more runs hold") }]),
-    ...groupBy(judgement.problems, ({ name }) => name).map(([, problems]) => caseOfProblems(problems)),
+    ...[...Map.groupBy(judgement.problems, ({ name }) => name)].map(([, problems]) => caseOfProblems(problems)),
     ...casesOfUntested("not tested", judgement.untested),
   ];
   return documentOf([

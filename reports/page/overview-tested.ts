@@ -11,7 +11,6 @@ import { callsOfRuns, madeFaultsText } from "../explain/account-text.ts";
 import { caughtRunsOf, caughtText, heldRunsOf, type JudgedCampaign } from "../explain/campaign/campaign.ts";
 import { runsIn } from "../explain/campaign/totals.ts";
 import { checksOfFolders } from "../explain/check-names.ts";
-import { groupBy } from "../explain/groups.ts";
 import { rankedChecks } from "../explain/held-text.ts";
 import { amountText, countText, escapeHtml, htmlTable, latencyText, numberColumns } from "../html.ts";
 import { accountSection } from "./account-section.ts";
@@ -77,7 +76,7 @@ function drillTable(drills: readonly OverviewRow[]): string {
     "p99 latency",
   );
   const columns = { scenario: "name", target: "name", faults: "text", ...figures } as const;
-  const rows = groupBy(drills, ({ summary }) => `${summary.scenario} ${summary.target}`).map(([, group]) => {
+  const rows = [...Map.groupBy(drills, ({ summary }) => `${summary.scenario} ${summary.target}`)].map(([, group]) => {
     const [[first], runs] = [group, group.map(({ summary }) => summary)];
     const worst = (timeOf: (run: RunSummary) => number | undefined): string => {
       const values = runs.flatMap((run) => timeOf(run) ?? []);

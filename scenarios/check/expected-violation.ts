@@ -8,7 +8,6 @@
  */
 
 import { counted } from "../../core/text.ts";
-import { groupMap } from "../grouping.ts";
 import type { ExpectedViolation } from "../plan/plan.ts";
 import { type CheckResult, isExpected, type Verdicts, verdictForCommand } from "./verdict.ts";
 
@@ -70,7 +69,7 @@ export function missingViolations(runs: readonly CheckedRun[]): readonly string[
   const expecting = runs.flatMap(({ scenario, checks }) =>
     checks.flatMap(({ name, meant }) => (meant === undefined ? [] : { scenario, check: name, ...meant })),
   );
-  return [...groupMap(expecting, ({ scenario }) => scenario).values()]
+  return [...Map.groupBy(expecting, ({ scenario }) => scenario).values()]
     .filter((all) => all.length >= all[0].withinSeeds && !all.some(({ wasSeen }) => wasSeen))
     .map((all) => {
       const [{ scenario, check }] = all;

@@ -4,7 +4,6 @@
  */
 
 import { assert, type Random, unreachable } from "../../core/index.ts";
-import { groupMap } from "../grouping.ts";
 import type { CrashClass } from "../plan/crash-state.ts";
 import { type LossKind, lossKinds } from "../plan/hazards.ts";
 import type { Range } from "./extents.ts";
@@ -70,7 +69,7 @@ export function someSectors<Page extends WrittenPage>(
       keepSomePrefix(pages, random.below(2) === 0 ? 0 : 2 ** random.below(sectorsPerPage) - 1);
       return kept;
     case "pages":
-      for (const versions of groupMap(pages, ({ start }) => start).values()) {
+      for (const versions of Map.groupBy(pages, ({ start }) => start).values()) {
         // A page with many versions would otherwise almost never keep its oldest or its newest.
         const fate = random.below(3);
         if (fate === 1) keep(versions);

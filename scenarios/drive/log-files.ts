@@ -4,7 +4,7 @@
 
 /** Matches whole paths. In the pattern, `*` stands for any characters except a slash. */
 export function matcherOf(pattern: string): RegExp {
-  const literals = pattern.split("*").map((text) => text.replace(/[\\^$.+?()[\]{}|]/g, "\\$&"));
+  const literals = pattern.split("*").map(RegExp.escape);
   return new RegExp(`^${literals.join("[^/]*")}$`);
 }
 

@@ -3,7 +3,6 @@
  * expects each written fault to take effect, and a run without it tests something else.
  */
 
-import { groupMap } from "../grouping.ts";
 import type { FaultEvent, HistoryEvent } from "../history/history.ts";
 import { breaksNothing, countedKindOf, separatesNone } from "../plan/counted-faults.ts";
 import { type Fault, faultTable, isRepair, type PlannedFault } from "../plan/faults.ts";
@@ -50,7 +49,7 @@ export function whyNamedFaultIsMissing(
   const events = history.filter((event) => event.type === "fault");
   const reasons = reasonsOf(events);
   const random = withEvents(planned, events).filter((it) => it.planned.isRandom);
-  for (const [kind, all] of groupMap(random, (it) => countedKindOf(it.planned.fault))) {
+  for (const [kind, all] of Map.groupBy(random, (it) => countedKindOf(it.planned.fault))) {
     if (kind === undefined || !all.every(({ event }) => reasons.has(event))) continue;
     return `no fault of the kind ${kind} took effect: ${reasons.get(all[0].event)}; raise durationMs, or remove the kind`;
   }

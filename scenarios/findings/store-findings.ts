@@ -5,7 +5,6 @@
  */
 
 import type { CheckResult, Violation } from "../check/verdict.ts";
-import { groupMap } from "../grouping.ts";
 import type { HistoryEvent } from "../history/history.ts";
 import { returnText } from "../history/operation-text.ts";
 import { unreported } from "../history/operations.ts";
@@ -183,7 +182,7 @@ export const keyAndAnswerOf = ({ history }: FailedRun, id: number | undefined): 
  * Its fault lies between the last of its other calls and its read.
  */
 function findingsOfWorkload(run: CheckedRun, check: string, evidence: FaultEvidence): StoreFinding[] {
-  const kinds = groupMap(violationsOf(run, check), ({ rule, place }) => `${rule} ${place}`);
+  const kinds = Map.groupBy(violationsOf(run, check), ({ rule, place }) => `${rule} ${place}`);
   return [...kinds.values()].map(([violation]) => {
     // Concurrency alone causes an anomaly that a weaker level allows, so a fault near it is no evidence.
     const words = violation.levels?.meets.length

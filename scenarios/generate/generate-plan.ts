@@ -3,7 +3,7 @@
  * decision uses a random stream with a name of its own, so a new one does not change the others.
  */
 
-import { defaultMemberConfig, type MemberConfig, type Random, withFields } from "../../core/index.ts";
+import { defaultMemberConfig, type MemberConfig, type Random } from "../../core/index.ts";
 import { mayDoubtDisk } from "../plan/doubted-disk.ts";
 import type { LinkParameters } from "../plan/faults.ts";
 import { type Plan, type PlannedMember, planFormat, planVersion } from "../plan/plan.ts";
@@ -29,7 +29,7 @@ export function generatePlan(
   const short = pace.hasManyRuns ? definition.shortRun?.(root.fork("short")) : undefined;
   const variant: Variant =
     short ?? definition.variant?.(variantStreamOf(definition, options.random), profile, options.seed) ?? {};
-  const scenario = withFields<Scenario>(definition, variant);
+  const scenario = { ...definition, ...variant };
   const voters = countOf(scenario.cluster.voters, root.fork("voters"), pace);
   const names = memberNames(voters + countOf(scenario.cluster.spares ?? 0, root.fork("spares"), pace));
   const members = names.slice(0, voters);
@@ -67,7 +67,7 @@ export function generatePlan(
     seed,
     members: names.map((name) => {
       const member = generateMember(scenario, root.fork(`member/${name}`), { name, config, overrides, profile });
-      return spares.includes(name) ? withFields(member, { joins: true }) : member;
+      return spares.includes(name) ? { ...member, joins: true } : member;
     }),
     link,
     syncMs: pace.plansDelays ? generateSync(root.fork("sync")) : { min: 0, max: 0 },

@@ -4,7 +4,6 @@
 
 import { countsAsFault } from "../findings/fault-tally.ts";
 import type { Untested } from "../findings/untested.ts";
-import { groupMap } from "../grouping.ts";
 import type { HistoryEvent } from "../history/history.ts";
 import { countedKindOf } from "../plan/counted-faults.ts";
 import { type Fault, isFaultName } from "../plan/faults.ts";
@@ -28,7 +27,7 @@ export const lastCallMsOf = ({ networks, helpers }: Clients): number =>
 export function faultsMetBy(made: readonly MadeFault[], history: readonly HistoryEvent[], targets: Clients): FaultsMet {
   const lastCallMs = lastCallMsOf(targets);
   const newestFirst = history.filter((event) => event.type === "fault").reverse();
-  const events = groupMap(newestFirst, ({ fault }) => fault);
+  const events = Map.groupBy(newestFirst, ({ fault }) => fault);
   const unnoticed: Untested[] = [];
   const kinds: string[] = [];
   for (const { fault, atMs } of made) {

@@ -76,7 +76,7 @@ export function isExpected(step: Step, { exitCode, stdout, output }: Answer): bo
   if (step.saves !== undefined && stdout.trim() === "") return false;
   const lines = output.split("\n").map((line) => line.trim());
   return (step.answer ?? []).every((expected) => {
-    const pattern = new RegExp(`^${expected.replace(/[\\^$.*+?()[\]{}|]/g, "\\$&").replaceAll("…", ".*")}$`);
+    const pattern = new RegExp(`^${RegExp.escape(expected).replaceAll("…", ".*")}$`);
     const position = lines.findIndex((line) => pattern.test(line));
     if (position >= 0) lines.splice(position, 1);
     return position >= 0;

@@ -10,7 +10,6 @@
 
 import { doubtOfError } from "../drive/excuses/allowed-errors.ts";
 import type { Untested } from "../findings/untested.ts";
-import { groupMap } from "../grouping.ts";
 import type { CallEvent, HistoryEvent, Operation, ReturnEvent } from "../history/history.ts";
 import { workloadMethods } from "../workload/index.ts";
 import { disturbs } from "./wrong-results.ts";
@@ -40,7 +39,7 @@ export function unprovokedErrors(
   const calls = callsIn(hasFaults ? afterHealing(history) : loadOf(history));
   const explainedMax = hasFaults ? aftermathMax : nodes > 1 ? electionsMax : 0;
   const when = hasFaults ? "after all faults have ended" : "in a run without faults";
-  const byKind = groupMap(calls, ({ event }) => `${event.member} ${event.operation.op}`);
+  const byKind = Map.groupBy(calls, ({ event }) => `${event.member} ${event.operation.op}`);
   const failed = [...byKind.values()].flatMap((own) => {
     const outages = outagesIn(own)
       .map((outage) => outage.flatMap(asFailed).filter((it) => !isTold(it.message) && !mayConflict(it, calls)))
@@ -50,7 +49,7 @@ export function unprovokedErrors(
   const doubts = failed.map(({ event: { id, member, atMs }, method, message }) =>
     doubtOfError(method, message, `call ${id} at ${member} fails at ${Math.round(atMs)} ms, ${when}`),
   );
-  return [...groupMap(doubts, ({ name }) => name).values()].slice(0, doubtsMax).flatMap((same) => same.slice(0, 1));
+  return [...Map.groupBy(doubts, ({ name }) => name).values()].slice(0, doubtsMax).flatMap((same) => same.slice(0, 1));
 }
 
 /** The checks that follow the load make faults that no history has. */

@@ -34,8 +34,6 @@ export interface PoolOptions {
   /** Number of threads; 1 runs short runs on the current thread. */
   readonly jobs: number;
   readonly mode: RunMode;
-  /** See {@link setV8Flags}. */
-  readonly plannedRuns: number;
   /** A run takes seconds. Absent: milliseconds. */
   readonly areRunsLong?: boolean;
   /** When it is aborted, no batch starts, and running batches are abandoned. */
@@ -75,7 +73,7 @@ export class Pool {
     this.#options = options;
     this.#nextRemembering = rememberingOn(options.jobs);
     this.#unlessInterrupted = interruptibleSeries(options.signal);
-    setV8Flags(options.plannedRuns, options.areRunsLong);
+    setV8Flags();
   }
 
   /**
@@ -253,7 +251,6 @@ async function startThreads<Task = Batch, Outcome = BatchOutcome>(
     concurrentTasksPerWorker: areRunsLong ? 1 : 2,
     // Otherwise a batch that finds all threads busy moves to the end of the queue, and all later results wait for it.
     stricterFIFO: true,
-    ...(extension === "ts" ? { execArgv: ["--import", "tsx"] } : {}),
   });
   threads.on("message", slowRuns.note);
   signal.addEventListener("abort", () => void stopThreads(threads));

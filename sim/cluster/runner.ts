@@ -3,7 +3,6 @@
  * `invariants`, which covers the internal state of members, comes first.
  */
 
-import { withFields } from "../../core/index.ts";
 import { checkRunOfCore } from "../../scenarios/check/check-run.ts";
 import { type CheckResult, resultOfRule } from "../../scenarios/check/verdict.ts";
 import { withdrawalsOfVoidFaults } from "../../scenarios/drive/observed-effect.ts";
@@ -91,7 +90,7 @@ export function checkHistory({ result, needsChecks }: EndedRun): RunResult {
   const wallMs = result.wallMs + Math.round(performance.now() - startedMs);
   const judged = verdictOfRun({ checks, history, plan });
   const isSample = testedTooLittle(judged) && !plan.isWritten;
-  return withFields(result, { ...judged, wallMs, ...(isSample && { isSample }) });
+  return { ...result, ...judged, wallMs, ...(isSample && { isSample }) };
 }
 
 /** Checks two runs of a plan side by side. They must not differ in any event. */

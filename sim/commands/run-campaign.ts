@@ -64,7 +64,7 @@ class Simulation {
   #points: PointSearch | undefined;
 
   constructor(campaign: Campaign, signal: AbortSignal, hooks?: FolderHooks) {
-    const { seeds, scenarios, mode, jobs, guest, shrinking } = campaign;
+    const { scenarios, mode, jobs, guest, shrinking } = campaign;
     const { known, out = defaultOut } = campaign.flags;
     this.#campaign = campaign;
     this.#signal = signal;
@@ -75,7 +75,7 @@ class Simulation {
     this.#exchange = exchange;
     this.#counter = new CoverageCounter(scenarios, guest === undefined);
     this.#pool = new Pool({
-      ...{ jobs, mode, signal, plannedRuns: seeds.count, areRunsLong: guest !== undefined },
+      ...{ jobs, mode, signal, areRunsLong: guest !== undefined },
       onCutOff: (tasks, ranMs) =>
         this.#noteCut({ ...keepCutBatch(tasks, { out, mode, slowRuns: this.#pool.slowRuns }), ranMs }),
     });

@@ -103,7 +103,7 @@ export class SimulatedWorld implements World {
   /** Returns the threads for single plans of servers. They live until `close`. */
   readonly pool = (): Pool => {
     const { mode, signal } = this.#options;
-    this.#pool ??= new Pool({ jobs: this.shrinkJobs, mode, signal, plannedRuns: 0, areRunsLong: true });
+    this.#pool ??= new Pool({ jobs: this.shrinkJobs, mode, signal, areRunsLong: true });
     return this.#pool;
   };
 

@@ -1,12 +1,12 @@
 /*
  * Describes a value that a program has thrown. Its class and its place tell failures with different causes apart.
  */
-import { inspect, stripVTControlCharacters, types } from "node:util";
+import { inspect, stripVTControlCharacters } from "node:util";
 import type { ErrorDescription } from "../../scenarios/program/trial.ts";
 import { ownPlaceOf, placesOf } from "../sandbox/escapes.ts";
 
 export function describeThrown(error: unknown): ErrorDescription {
-  const isError = error instanceof Error || types.isNativeError(error);
+  const isError = error instanceof Error || Error.isError(error);
   const rule = isError ? error.constructor.name : "thrown value";
   const text = isError ? stripVTControlCharacters(error.message).trim() || rule : `the program threw ${inspect(error)}`;
   const place = ownPlaceOf(placesOf((isError && error.stack) || ""));

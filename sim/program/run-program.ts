@@ -58,7 +58,7 @@ export class ProgramRun<Result> {
   readonly #invariants: (() => void)[] = [];
   readonly #startMs: number;
   #endedMs = 0;
-  #resolve: () => void = () => {};
+  readonly #ending = Promise.withResolvers<void>();
   #restoreHandlers: () => void = () => {};
 
   /**
@@ -102,9 +102,7 @@ export class ProgramRun<Result> {
     this.#faults = new FaultDriver(targets);
     const { purpose, observing: settings } = trial;
     this.#observer = new RunObserver({ purpose, settings, targets, faults: this.#faults, operator: this.#operator });
-    this.ended = new Promise((resolve) => {
-      this.#resolve = resolve;
-    });
+    this.ended = this.#ending.promise;
   }
 
   get isOver(): boolean {
@@ -211,6 +209,6 @@ export class ProgramRun<Result> {
     this.#observer.end();
     this.#faults.stop();
     outside(() => this.#clients.abandon());
-    this.#resolve();
+    this.#ending.resolve();
   }
 }

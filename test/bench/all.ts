@@ -151,7 +151,7 @@ const benchmarks: { readonly [name: string]: Benchmark } = {
   transactions: costs("transactions.ts"),
 };
 
-const commandOf = ({ file, args }: Benchmark): string => ["node --import tsx", `test/bench/${file}`, ...args].join(" ");
+const commandOf = ({ file, args }: Benchmark): string => ["node", `test/bench/${file}`, ...args].join(" ");
 
 /** Runs one benchmark and prints its rows. */
 function measure(benchmark: Benchmark): readonly Row[] {
@@ -159,7 +159,7 @@ function measure(benchmark: Benchmark): readonly Row[] {
   process.stderr.write(`${commandOf(benchmark)} …\n`);
   const path = join(import.meta.dirname, file);
   // A benchmark reports its progress on its standard error, so a slow one does not look like one that hangs.
-  const { status, signal, stdout } = spawnSync(process.execPath, ["--import", "tsx", path, ...args], {
+  const { status, signal, stdout } = spawnSync(process.execPath, [path, ...args], {
     encoding: "utf8",
     stdio: ["ignore", "pipe", "inherit"],
   });

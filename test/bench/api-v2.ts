@@ -2,7 +2,7 @@
  * Measures writes and reads of API v2 with 16 clients: one of our members and a stock etcd in turns. V8 compiles a
  * member's code during its first calls, so each method has a row before a warm-up and a row after it.
  *
- *     node --import tsx test/bench/api-v2.ts
+ *     node test/bench/api-v2.ts
  */
 import { Agent, request } from "node:http";
 import { requireNeedsOf } from "./needs.ts";

@@ -3,7 +3,7 @@
  * etcd run one after the other, because each needs the whole machine. Both are restored from one snapshot, and each
  * serves all rows of its store.
  *
- *     npm run build && node --import tsx test/bench/at-scale.ts [--stores keys,bytes]
+ *     npm run build && node test/bench/at-scale.ts [--stores keys,bytes]
  *         [--rows restart,catch-up,defragment,compact,burst] [--scale 1] [--runs 10]
  *
  * --stores   keys: a million keys of 256 bytes; bytes: 1.6 GB in values of 4 to 20 kB

@@ -3,7 +3,7 @@
  * writing. Measures how long the follower takes to catch up, and whether the leader changed.
  * Each round starts a new cluster, ours and the stock one in turns.
  *
- *     npm run build && node --import tsx test/bench/catch-up.ts [--megabytes 100] [--rounds 3]
+ *     npm run build && node test/bench/catch-up.ts [--megabytes 100] [--rounds 3]
  */
 import { parseArgs } from "node:util";
 import { requireNeedsOf } from "./needs.ts";

@@ -3,7 +3,7 @@
  * time instead of elapsed time, so that other load on the machine matters less. The first round of each history
  * ("cold") includes the compilation by V8.
  *
- *     npx tsx test/bench/checking.ts [OPERATIONS [--json]]
+ *     node test/bench/checking.ts [OPERATIONS [--json]]
  *
  * OPERATIONS is the size of the largest history. With --json it measures only that history and prints one JSON object.
  */

@@ -2,7 +2,7 @@
  * Measures a campaign of one scenario as a user starts it. The CPU time includes the start, the checks, and the threads
  * of V8's compiler and collector.
  *
- *     npm run build && node --import tsx test/bench/cluster-runs.ts [SEEDS]
+ *     npm run build && node test/bench/cluster-runs.ts [SEEDS]
  */
 import assert from "node:assert";
 import { execFileSync } from "node:child_process";

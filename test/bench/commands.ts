@@ -1,7 +1,7 @@
 /*
  * Measures `etcdctl get` as a whole process, as a script calls it: ours and the stock one in turns, against one member.
  *
- *     npm run build && node --import tsx test/bench/commands.ts
+ *     npm run build && node test/bench/commands.ts
  */
 import { execFile } from "node:child_process";
 import { promisify } from "node:util";

@@ -1,7 +1,7 @@
 /*
  * Compares the example `payment` from an image with the same example from its Procfile. It needs Debian's umoci and python3.
  *
- *     npm run build && node --import tsx test/bench/containers.ts
+ *     npm run build && node test/bench/containers.ts
  */
 import assert from "node:assert";
 import { spawn } from "node:child_process";

@@ -3,7 +3,7 @@
  * The subjects are `sed -i`, and a program for Node that writes in place, as a formatter does.
  * Then `sed -i` changes two files, alone and in a large repository.
  *
- *     npm run build && node --import tsx test/bench/crash.ts
+ *     npm run build && node test/bench/crash.ts
  */
 import assert from "node:assert";
 import { execSync, spawnSync } from "node:child_process";

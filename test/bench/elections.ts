@@ -2,7 +2,7 @@
  * How many elections a search of a Raft server with `inProcess` sees for each CPU second. An election is a term that gets
  * a leader. The CPU time is that of the whole command, with its start and its baseline runs, on an empty cache.
  *
- *     npm run build && node --import tsx test/bench/elections.ts
+ *     npm run build && node test/bench/elections.ts
  */
 import assert from "node:assert";
 import { spawnSync } from "node:child_process";

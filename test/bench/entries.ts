@@ -1,7 +1,7 @@
 /*
  * Counts the entries that a report has for one bug, and how often one bug would hide behind another.
  *
- *     node --import tsx test/bench/entries.ts TARGET... --out FOLDER [--seed 1]
+ *     node test/bench/entries.ts TARGET... --out FOLDER [--seed 1]
  *
  * Each target is a server with one bug, such as `store.ts:bug=NAME`. The built command searches and shrinks it, unless the
  * folder has that result already. So give a new folder after a change to the search or to traits. A bug is hidden if no entry

@@ -2,7 +2,7 @@
  * Measures the longest pause between two acknowledged writes when the leader of three members gets SIGKILL or SIGTERM,
  * for Faultline and a stock etcd in turns, with the same timers. Also measures a write at a leader that was frozen.
  *
- *     npx tsc -b && node --import tsx test/bench/failover.ts [--kills 10] [--ends 5] [--freezes 1]
+ *     npx tsc -b && node test/bench/failover.ts [--kills 10] [--ends 5] [--freezes 1]
  *         [--heartbeat-ms 100] [--election-ms 1000]
  *
  * Clients write to every remaining member with a deadline of 100 ms, so that the figure shows the cluster's pause and

@@ -51,7 +51,7 @@ export async function simulatedFaultsPerMinute(target: string, runs: number): Pr
     randomOf: (seed) => new SimRandom(seed),
   });
   const { signal } = new AbortController();
-  const pool = new Pool({ jobs: 1, mode: defaultMode, signal, plannedRuns: 0, areRunsLong: true });
+  const pool = new Pool({ jobs: 1, mode: defaultMode, signal, areRunsLong: true });
   const beganS = cpuS();
   let faults = 0;
   try {

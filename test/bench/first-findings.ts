@@ -2,7 +2,7 @@
  * Measures the CPU time until a default search shows the bug of a broken service, in turns with an earlier commit.
  * README.md describes the subjects and the method.
  *
- *     npm run build && node --import tsx test/bench/first-findings.ts [--out FOLDER] [SUBJECT...]
+ *     npm run build && node test/bench/first-findings.ts [--out FOLDER] [SUBJECT...]
  *
  * FAULTLINE_RELEASE names a built checkout of the earlier commit.
  * --out gets the output and the outcome of each search (default: a new folder in reports/out). The command skips

@@ -2,7 +2,7 @@
  * Measures `faultline run` with a Go package: the CPU time of 100 seeds of two virtual minutes, with two instances of a
  * go-kit service on three of Faultline's members. It includes the threads, but not the compiler, which is another process.
  *
- *     npm run build && node --import tsx test/bench/go-package.ts
+ *     npm run build && node test/bench/go-package.ts
  */
 import { tmpdir } from "node:os";
 import { join } from "node:path";

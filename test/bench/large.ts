@@ -2,7 +2,7 @@
  * Measures a member with many keys: its memory, and the time from SIGKILL to the first acknowledged put after a restart.
  * Snapshots have compacted the log. Our member and a stock etcd get one put for each key, and are then restarted in turns.
  *
- *     npm run build && node --import tsx test/bench/large.ts [--keys 100000] [--value 256] [--restarts 3]
+ *     npm run build && node test/bench/large.ts [--keys 100000] [--value 256] [--restarts 3]
  *
  * Memory is the resident size one second after the last put. It includes the pages of the backend that are mapped.
  */

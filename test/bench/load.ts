@@ -3,7 +3,7 @@
  * on a call than the server under test, and would limit the result. Each client has one call in flight, and clients
  * share a few connections. A run calls one method; answers are counted, not decoded.
  *
- *     node --import tsx test/bench/load.ts --port 2379[,2380…] [--call put|range] [--clients 64] [--connections 4]
+ *     node test/bench/load.ts --port 2379[,2380…] [--call put|range] [--clients 64] [--connections 4]
  *         [--seconds 5] [--warmup 2] [--keys 10000] [--value 256] [--calls N]
  *
  * With --calls it stops after N answers instead of after --seconds.

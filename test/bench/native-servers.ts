@@ -4,7 +4,7 @@
  * another, so the simulator always runs the same plans. `--search-s` is the time of the drills on each server.
  * It takes about 16 CPU minutes, most of them for ZooKeeper. Guests have no command line, so `ps` shows them as `?`.
  *
- *     npm run build && node --import tsx test/bench/native-servers.ts [--search-s 90]
+ *     npm run build && node test/bench/native-servers.ts [--search-s 90]
  */
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";

@@ -3,7 +3,7 @@
  * leader and at a follower after a warm-up. V8 compiles a member's code during its first puts, so the first figures differ.
  * Our cluster and a stock etcd take short turns. CPU time is the sum of all members.
  *
- *     npm run build && node --import tsx test/bench/one-client.ts [--rounds 7] [--turn-ms 500] [--warmup-puts 20000]
+ *     npm run build && node test/bench/one-client.ts [--rounds 7] [--turn-ms 500] [--warmup-puts 20000]
  */
 import { parseArgs } from "node:util";
 import { type LoadOptions, type LoadResult, runLoad } from "./load.ts";

@@ -6,7 +6,7 @@
  * V8 needs tens of thousands of calls to compile a member's code, which take longer on a slower machine. So the warm-up
  * counts calls instead of seconds. The first line has the turn before it, with `isWarm: false`.
  *
- *     npx tsc -b && node --import tsx test/bench/pair.ts [--members 1|3] [--rounds 3] [--seconds 3] [--clients 1,64,256]
+ *     npx tsc -b && node test/bench/pair.ts [--members 1|3] [--rounds 3] [--seconds 3] [--clients 1,64,256]
  *         [--calls put,range] [--dist <other checkout>/dist/faultline.js] [--node <other>/bin/node] [--stock]
  *
  * --dist and --node replace the stock etcd by another build of Faultline, or by a member on another Node. With --stock as
@@ -64,7 +64,7 @@ async function load(cluster: Cluster, call: string, clients: number): Promise<Ro
   const generator = spawn(
     process.execPath,
     [
-      ...["--import", "tsx", join(import.meta.dirname, "load.ts"), "--call", call],
+      ...[join(import.meta.dirname, "load.ts"), "--call", call],
       ...["--port", servers.map(({ clientPort }) => clientPort).join(",")],
       ...["--connections", String(cluster.servers.length === 1 ? 4 : 6)],
       ...["--clients", String(clients), "--seconds", values.seconds, "--warmup", "1"],

@@ -2,7 +2,7 @@
  * The cost of a default crash test of SQLite, and of the first fault in a large store.
  * It needs gcc, GNU time, and Debian's libsqlite3-dev and liblmdb-dev.
  *
- *     npm run build && node --import tsx test/bench/points.ts
+ *     npm run build && node test/bench/points.ts
  */
 import { execFileSync } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";

@@ -1,7 +1,7 @@
 /*
  * Counts the popular packages that run in a node with `inProcess`. README.md describes the method.
  *
- *     npm run build && node --import tsx test/bench/popular-packages.ts [--folder FOLDER] [--real] [PACKAGE...]
+ *     npm run build && node test/bench/popular-packages.ts [--folder FOLDER] [--real] [PACKAGE...]
  *
  * --folder keeps the installed packages for the next call (default: a temporary folder)
  * --program is the faultline.js of another build
@@ -97,7 +97,7 @@ function outcomeOf(name: string, use: string): string {
 }
 
 function realWordsOf(base: string): string[] {
-  return ["--import", import.meta.resolve("tsx"), `${base}.ts`, mkdtempSync(`${base}-data-`)];
+  return [`${base}.ts`, mkdtempSync(`${base}-data-`)];
 }
 
 const chosen = Object.entries(uses).filter(

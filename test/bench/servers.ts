@@ -348,7 +348,7 @@ export async function fillFast(
   const generator = spawn(
     process.execPath,
     [
-      ...["--import", "tsx", join(import.meta.dirname, "load.ts"), "--port", String(port), "--call", "put"],
+      ...[join(import.meta.dirname, "load.ts"), "--port", String(port), "--call", "put"],
       ...["--clients", "256", "--calls", load.revisions, "--keys", load.keys, "--value", load.value],
     ],
     { cwd: root, stdio: ["ignore", "ignore", "inherit"] },

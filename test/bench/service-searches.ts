@@ -1,7 +1,7 @@
 /*
  * Measures the default searches of folders without a bug. Each search has one job and an empty cache.
  *
- *     npm run build && node --import tsx test/bench/service-searches.ts [SUBJECT...]
+ *     npm run build && node test/bench/service-searches.ts [SUBJECT...]
  *
  * A ratio compares the first 60 CPU seconds of two searches: a usual one, and one with FAULTLINE_REMEMBER=0.
  */

@@ -1,7 +1,7 @@
 /*
  * Measures the CPU time of a run of services without faults. It needs Debian's postgresql, redis-server, python3 and curl.
  *
- *     npm run build && node --import tsx test/bench/services.ts
+ *     npm run build && node test/bench/services.ts
  */
 import assert from "node:assert";
 import { join } from "node:path";

@@ -1,7 +1,7 @@
 /*
  * Shrinks failures of simulated servers. Each ends at 20 parts, or after the CPU time of 30 runs of its search.
  *
- *     node --import tsx test/bench/shrinking-guests.ts TARGET... [--seed 1] [--attempts]
+ *     node test/bench/shrinking-guests.ts TARGET... [--seed 1] [--attempts]
  *
  * It searches each target for one failure, in at most 40 runs. `--attempts` prints each run of the shrinking.
  */
@@ -80,7 +80,7 @@ async function shrink(target: string, failed: RunResult, runS: number) {
   return sizeOf(plan) <= goal.parts && (runsAtGoal ?? spentRuns()) <= goal.runs;
 }
 
-setV8Flags(0, true);
+setV8Flags();
 const results: boolean[] = [];
 for (const target of targets) {
   const { failed, runS } = await search(target);

@@ -2,7 +2,7 @@
  * Measures how far the default shrinking reduces the failures of planted bugs, and how long it takes. Its limits
  * count CPU time, so a busy machine gives about the same result. It needs `npm run build`.
  *
- *     node --import tsx test/bench/shrinking.ts [--every 4] [--from 0]      every fourth bug, in the order of names
+ *     node test/bench/shrinking.ts [--every 4] [--from 0]      every fourth bug, in the order of names
  */
 import { execFileSync } from "node:child_process";
 import { join } from "node:path";

@@ -1,7 +1,7 @@
 /*
  * Measures `simulate` as it is installed, so `npm run build` comes first. Prints one JSON object for each figure.
  *
- *     node --import tsx test/bench/simulate.ts
+ *     node test/bench/simulate.ts
  */
 import { execFileSync } from "node:child_process";
 

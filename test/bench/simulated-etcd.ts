@@ -2,7 +2,7 @@
  * Measures stock etcd in the simulator: the CPU time of three members at 100 puts a second, beside three native members
  * of the same release, and the CPU time of a run before its first call.
  *
- *     npm run build && FAULTLINE_ETCD=… node --import tsx test/bench/simulated-etcd.ts
+ *     npm run build && FAULTLINE_ETCD=… node test/bench/simulated-etcd.ts
  */
 
 import { scenarioNamed } from "../../scenarios/catalog/index.ts";

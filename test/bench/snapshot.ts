@@ -2,7 +2,7 @@
  * Measures saving a snapshot of a large key space and restoring it to a new data directory. Our tool restores the
  * snapshot of our member, the stock tool that of a stock etcd.
  *
- *     npm run build && node --import tsx test/bench/snapshot.ts [--keys 400000] [--value 256] [--rounds 3]
+ *     npm run build && node test/bench/snapshot.ts [--keys 400000] [--value 256] [--rounds 3]
  */
 import { rmSync, statSync } from "node:fs";
 import { parseArgs } from "node:util";

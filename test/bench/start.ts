@@ -2,7 +2,7 @@
  * Measures `startCluster`: the time from the call until every member has served a linearizable read. Our member and a
  * stock etcd take turns, with their default election timeout.
  *
- *     npm run build && node --import tsx test/bench/start.ts
+ *     npm run build && node test/bench/start.ts
  */
 import { startCluster } from "../../index.ts";
 import { requireNeedsOf } from "./needs.ts";

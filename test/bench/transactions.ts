@@ -2,7 +2,7 @@
  * Measures the CPU time of `faultline check` on files of list-append transactions, from its start to its verdict. It also
  * runs the crate `adya` on the same files, if that is in `PATH`: cargo install adya --no-default-features.
  *
- *     npm run build && npx tsx test/bench/transactions.ts [TRANSACTIONS]
+ *     npm run build && node test/bench/transactions.ts [TRANSACTIONS]
  */
 import { spawnSync } from "node:child_process";
 import { appendFileSync, mkdtempSync, rmSync } from "node:fs";

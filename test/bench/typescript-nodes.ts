@@ -2,7 +2,7 @@
  * Measures the calls for each CPU second of nodes with `inProcess`, beside the same plans on native guests. The CPU time
  * includes all threads and child processes. Each side first makes other runs, because a search has hundreds.
  *
- *     npm run build && node --import tsx test/bench/typescript-nodes.ts
+ *     npm run build && node test/bench/typescript-nodes.ts
  */
 import { join } from "node:path";
 import type { Plan } from "../../scenarios/plan/plan.ts";
@@ -31,7 +31,6 @@ async function callsPerCpuSecond(warming: readonly Plan[], plans: readonly Plan[
   const pool = new Pool({
     jobs: 1,
     mode: { verify: false, invariants: true },
-    plannedRuns: 0,
     areRunsLong: true,
     signal,
   });

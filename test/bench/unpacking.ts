@@ -2,7 +2,7 @@
  * Measures the unpacking of an image with 1 GB in 50,000 files, and its later uses. It needs Debian's umoci and skopeo,
  * and 3 GB in the temporary folder.
  *
- *     npm run build && node --import tsx test/bench/unpacking.ts
+ *     npm run build && node test/bench/unpacking.ts
  */
 import { execFileSync } from "node:child_process";
 import { randomBytes } from "node:crypto";

@@ -1,7 +1,7 @@
 /*
  * Lists the code of core that the search of `faultline sim --search-s` never runs. More time finds no bug there.
  *
- *   node --import tsx test/bench/unreached-code.ts [--cpu-s 600] [--scope cluster]
+ *   node test/bench/unreached-code.ts [--cpu-s 600] [--scope cluster]
  */
 import { mkdirSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { Session } from "node:inspector/promises";

@@ -2,7 +2,7 @@
  * Measures watch latency with one writer and many watchers of its key: the time from sending a put until a watcher
  * receives the event. Our member and a stock etcd run at the same time and are measured in turns.
  *
- *     npx tsc -b && node --import tsx test/bench/watchers.ts [--watchers 1000] [--rate 20] [--seconds 5] [--rounds 2]
+ *     npx tsc -b && node test/bench/watchers.ts [--watchers 1000] [--rate 20] [--seconds 5] [--rounds 2]
  *         [--dist <other checkout>/dist/faultline.js]
  *
  * --dist replaces the stock etcd by another build of Faultline, whose figures are then in the field `etcd`.

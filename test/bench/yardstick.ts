@@ -1,7 +1,7 @@
 /*
  * Estimates how many bugs of the tuning servers one search finds. test/planted/README.md explains the method.
  *
- *     npm run build && node --import tsx test/bench/yardstick.ts [OPTION]...
+ *     npm run build && node test/bench/yardstick.ts [OPTION]...
  *
  *     --set NAME...      the servers, as folders of test/planted; default: all
  *     --cpu-s N          the CPU time of one search; default: 30. Saved runs can also be scored for a shorter time

@@ -64,7 +64,7 @@ describe("faultline check", () => {
       `{"id":${id},"client":1,"op":"put","key":"${id}","value":${value},"call":${id},"ret":${id},"status":"ok"}\n`;
     const header = '{"type":"meta","format":1,"name":"n","seed":1,"startRevision":1}\n';
     const input = header + Array.from({ length: 100_000 }, (_none, id) => write(id + 1)).join("");
-    // V8 rounds 40 up to 64, which is the size that Node 24 gives the semi-space.
+    // V8 rounds 40 up to 64.
     const args = [limit, "--max-semi-space-size=40", builtProgram, "check", "-"];
     expect(spawnSync(process.execPath, args, { input, encoding: "utf8" })).toMatchObject({
       status: 2,

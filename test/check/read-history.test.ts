@@ -2,7 +2,7 @@ import { spawnSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { Readable } from "node:stream";
-import { gzipSync } from "node:zlib";
+import { gzipSync, zstdCompressSync } from "node:zlib";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { runCheck } from "../../reports/cli/check-command.ts";
 import { checkHistory } from "../../reports/files/history/check-history.ts";
@@ -92,7 +92,14 @@ describe("sets", () => {
   });
 });
 
-for (const program of ["gzip", "zstd", "xz", "bzip2"]) {
+test("a history of several zstd frames is read whole, and refused when a later frame is cut off or damaged", async () => {
+  const [first, second] = [zstdCompressSync(stale.slice(0, 20)), zstdCompressSync(stale.slice(20))];
+  expect(checkHistory(await readHistory(Readable.from([first, second]))).verdict).toBe("violated");
+  for (const rest of [second.subarray(0, -5), second.subarray(0, 2), second.subarray(1)])
+    await expect(readHistory(Readable.from([first, rest]))).rejects.toThrow("copy the whole file again");
+});
+
+for (const program of ["gzip", "xz", "bzip2"]) {
   test(`a history that ${program} compressed is read, and refused when it is truncated`, async ({ skip }) => {
     const { error, stdout } = spawnSync(program, ["-c"], { input: stale });
     skip(error !== undefined, `${program} is not installed`);

@@ -1,7 +1,7 @@
 /*
  * The long form of the differential test; see `README.md`.
  *
- *    node --import tsx test/differential/long.ts --requests 100000 [--seed N] [--family NAME] [--path P] [--lanes N]
+ *    node test/differential/long.ts --requests 100000 [--seed N] [--family NAME] [--path P] [--lanes N]
  *
  * The last line of the output says how many requests were compared and which known differences occurred. Exit codes: 0
  * all answers agreed, 1 unexplained difference (the shrunk sequence is printed), 2 wrong usage, 3 the comparison itself

@@ -29,7 +29,7 @@ export function quotationMistakesOf(steps: readonly StoryStep[], lines: readonly
       return hasWords(own.map((it) => it.text).join("\n"), reason) ? [] : `is not in the log: ${text}`;
     const [, isUntimed, isMessage, quoted] = /\blogs(, at an unknown time,)?( the message)?: (.*)/.exec(text) ?? [];
     if (quoted === undefined) return kind === "log" ? `quotes nothing: ${text}` : [];
-    const parts = quoted.split(/ ?… ?/).map((part) => part.replace(/[^\w ]/g, "\\$&"));
+    const parts = quoted.split(/ ?… ?/).map(RegExp.escape);
     const isQuoted = ({ text: line }: LogLine): boolean =>
       isMessage ? hasWords(line, quoted) : new RegExp(`^${parts.join(".*")}$`).test(line.replaceAll("\t", " "));
     const written = own.filter((it) => it.atMs === (isUntimed ? undefined : atMs));

@@ -19,7 +19,7 @@ export function* runsOf([own = "", common = ""]: readonly string[]): Generator<R
 }
 
 export function run(scenarios: readonly string[]): number {
-  setV8Flags(0);
+  setV8Flags();
   for (const result of runsOf(scenarios)) process.stdout.write(`${JSON.stringify(jsonOfRun(result, undefined))}\n`);
   return 0;
 }

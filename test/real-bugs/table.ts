@@ -2,7 +2,7 @@
  * Searches each given etcd binary, and prints which released bugs and other causes it found. A binary whose result is
  * already below `--out` is not searched again.
  *
- *     npm run build && node --import tsx test/real-bugs/table.ts [--search-s 600] [--out DIR] BINARY...
+ *     npm run build && node test/real-bugs/table.ts [--search-s 600] [--out DIR] BINARY...
  */
 import { execFileSync, spawnSync } from "node:child_process";
 import { existsSync, readFileSync } from "node:fs";

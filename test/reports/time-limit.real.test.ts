@@ -131,7 +131,6 @@ test("a pool keeps the results that wait behind a run which never ends", async (
   const pool = new Pool({
     jobs: 2,
     mode: defaultMode,
-    plannedRuns: 0,
     signal: limit.signal,
     onCutOff: ([{ seed }]) => cut.push(seed),
   });

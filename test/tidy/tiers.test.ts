@@ -87,7 +87,7 @@ test("a release runs each long part", () => {
 });
 
 test("an unknown name of a long part is refused with the list of parts", () => {
-  const command = ["--import", "tsx", "test/kit/run-long.ts", "nothing"];
+  const command = ["test/kit/run-long.ts", "nothing"];
   const { status, stderr } = spawnSync(process.execPath, command, { cwd: root, encoding: "utf8" });
   expect([status, stderr]).toEqual([2, expect.stringContaining(longParts.join(" "))]);
 });

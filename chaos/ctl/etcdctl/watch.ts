@@ -118,7 +118,7 @@ class WatchStream {
   /** Commands by watch id. The server creates watches in the order of the requests. */
   readonly #commands = new Map<bigint, readonly string[]>();
   readonly #asked: (readonly string[] | undefined)[] = [];
-  #fail: (error: Error) => void = () => {};
+  readonly #end = Promise.withResolvers<never>();
   #working: Promise<void> = Promise.resolve();
   #hasEnded = false;
 
@@ -126,13 +126,11 @@ class WatchStream {
     this.#session = session;
     this.#decoder = decoder;
     this.#stream = stream;
-    this.ended = new Promise<never>((_, reject) => {
-      this.#fail = reject;
-    });
+    this.ended = this.#end.promise;
     stream.on("data", (bytes: Buffer) => {
       this.#working = this.#working
         .then(() => this.#take(fromBinary(WatchResponseSchema, bytes)))
-        .catch((error: unknown) => this.#fail(error instanceof Error ? error : new Error(String(error))));
+        .catch((error: unknown) => this.#end.reject(error instanceof Error ? error : new Error(String(error))));
     });
     stream.on("error", (error: ServiceError) => this.#canceled(streamErrorText(error)));
     stream.on("end", () => this.#canceled("the stream ended"));
@@ -190,7 +188,7 @@ class WatchStream {
     if (this.#hasEnded) return;
     this.#hasEnded = true;
     process.stderr.write(`watch was canceled (${reason})\n`);
-    this.#fail(new CtlError("watch is canceled by the server", ctlExit.interrupted));
+    this.#end.reject(new CtlError("watch is canceled by the server", ctlExit.interrupted));
   }
 }
 

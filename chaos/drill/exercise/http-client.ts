@@ -76,7 +76,7 @@ export class HttpClient {
         if (!session.destroyed) session.settings({ initialWindowSize: later });
       });
       stream.end(body);
-      // Read from the start. A short response closes the stream at once, and some releases of Node 24 and 26 report a
+      // Read from the start. A short response closes the stream at once, and some releases of Node report a
       // premature close to a reader that begins after that.
       for await (const text of stream.setEncoding("utf8")) yield { status: status ?? 0, text };
       if (status !== undefined) yield { status, text: "" };

@@ -8,33 +8,30 @@ export class Background {
   /** Bounded by the faults of the plan. */
   readonly #running: Promise<unknown>[] = [];
   #cancelling = new AbortController();
-  #fail: (error: unknown) => void = () => undefined;
   /** Rejects with the first error. Its fault never ends, so the run is over. */
-  readonly #failed = new Promise<never>((_resolve, reject) => {
-    this.#fail = reject;
-  });
+  readonly #failed = Promise.withResolvers<never>();
 
   constructor() {
     // Each `settled` reports the error.
-    this.#failed.catch(() => undefined);
+    this.#failed.promise.catch(() => undefined);
   }
 
   /** Ends the run with that error. */
-  readonly fail = (error: unknown): void => this.#fail(error);
+  readonly fail = (error: unknown): void => this.#failed.reject(error);
 
   /** Starts work that `cancel` does not wait for. */
   readonly launch = <Result>(work: Work<Result>, done?: (result: Result) => void): void =>
-    void promiseOf(work).then(done).catch(this.#fail);
+    void promiseOf(work).then(done).catch(this.fail);
 
   /** @throws the first error of any fault */
   settled<Result>(work: Work<Result>): Promise<Result> {
-    return Promise.race([this.#failed, promiseOf(work)]);
+    return Promise.race([this.#failed.promise, promiseOf(work)]);
   }
 
   /** The work must end soon after its signal aborts. */
   run<Value>(work: (signal: AbortSignal) => Promise<Value>): Promise<Value> {
     const running = work(this.#cancelling.signal);
-    this.#running.push(running.catch(this.#fail));
+    this.#running.push(running.catch(this.fail));
     return running;
   }
 

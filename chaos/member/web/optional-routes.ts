@@ -15,11 +15,8 @@ export class OptionalRoutes {
   #leaderSinceMs = Date.now();
   #apiV2: Promise<ApiV2> | undefined;
   #page: Promise<StatusPage> | undefined;
-  #notePublished = (): void => {};
   /** These routes read the member's state, which may be outdated before. */
-  readonly #published = new Promise<void>((resolve) => {
-    this.#notePublished = resolve;
-  });
+  readonly #published = Promise.withResolvers<void>();
 
   constructor(options: Options) {
     this.#options = options;
@@ -27,7 +24,7 @@ export class OptionalRoutes {
 
   note(event: MemberEvent): void {
     if (event.type === "leaderChanged") this.#leaderSinceMs = Date.now();
-    if (event.type === "published") this.#notePublished();
+    if (event.type === "published") this.#published.resolve();
     // Keys of API v2 must expire even if no client asks for them.
     if (event.type !== "published" || !this.#options.apiV2) return;
     this.#loadApiV2()
@@ -37,7 +34,7 @@ export class OptionalRoutes {
 
   /** @returns false for other routes */
   async serve(url: URL, request: IncomingMessage, response: ServerResponse): Promise<boolean> {
-    await this.#published;
+    await this.#published.promise;
     // Other clients than browsers get etcd's answer, 404.
     if (url.pathname === "/" && request.method === "GET" && request.headers.accept?.includes("text/html") === true) {
       this.#page ??= import("./status-page.ts").then(({ StatusPage }) => new StatusPage(this.#options));

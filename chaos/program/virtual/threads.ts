@@ -76,11 +76,9 @@ export class TrialThreads<Setup> {
     const sent = chosen.thread.call("run", request).finally(() => chosen.runs--);
     // The campaign handles the previous result in the turn before this one.
     const inTurn = Promise.allSettled([sent, this.#last]).then(() => setImmediate());
-    let abort = (): void => {};
-    const ended = new Promise<void>((resolve) => {
-      abort = resolve;
-      void inTurn.then(resolve);
-    });
+    const { promise: ended, resolve } = Promise.withResolvers<void>();
+    const abort = (): void => resolve();
+    void inTurn.then(resolve);
     this.#last = ended;
     if (signal.aborted) abort();
     signal.addEventListener("abort", abort);

@@ -9,7 +9,6 @@ import { amountText, countText } from "../../html.ts";
 import { type OfScenario, shownCheckName, shownChecksOf } from "../check-names.ts";
 import { countOfDoubts } from "../doubt-text.ts";
 import { type ExplainedSummary, explanationOf } from "../explanation.ts";
-import { groupBy } from "../groups.ts";
 import { type Cause, causesOf, type ListedRun } from "./causes.ts";
 import { type Coverage, missedPoints } from "./coverage.ts";
 import { heldCountsOf, type RunTotals } from "./totals.ts";
@@ -42,10 +41,12 @@ export const failureNamesOf = (campaign: JudgedCampaign): string[] => [
 
 /** For each scenario that expects a violation: the first listed run that has it. */
 export const caughtRunsOf = ({ runs }: CampaignRuns): ListedRun[] =>
-  groupBy(
-    runs.filter(({ summary }) => failsAsExpected(summary)),
-    ({ summary }) => summary.scenario,
-  ).map(([, [first]]) => first);
+  [
+    ...Map.groupBy(
+      runs.filter(({ summary }) => failsAsExpected(summary)),
+      ({ summary }) => summary.scenario,
+    ),
+  ].map(([, [first]]) => first);
 
 /** Describes such a run. */
 export function caughtText(run: ExplainedSummary): string {

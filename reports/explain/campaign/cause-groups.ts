@@ -7,7 +7,6 @@ import { shrunkCauseOf, toldCausesOf } from "../../../scenarios/findings/causes.
 import { countOf, isCoreOf, type Traits, traitsOfText } from "../../../scenarios/findings/traits.ts";
 import { compareText } from "../../../scenarios/history/operations.ts";
 import type { RunCause, RunSummary } from "../../../scenarios/run.ts";
-import { groupBy } from "../groups.ts";
 
 type Run = Pick<RunSummary, "seed" | "causes" | "shrinking">;
 type TraitsOf = (cause: RunCause) => Traits;
@@ -29,7 +28,7 @@ export function groupsOfCauses(runs: readonly Run[]): (cause: RunCause) => strin
   }
   const groupOf = (cause: RunCause): string => groups.get(nameOf(traitsOf(cause))) ?? cause.cause;
   const triggers = new Map(
-    groupBy(runs.flatMap(newCausesOf), groupOf).map(([group, all]) => [group, all.map((it) => it.trigger)]),
+    [...Map.groupBy(runs.flatMap(newCausesOf), groupOf)].map(([group, all]) => [group, all.map((it) => it.trigger)]),
   );
   return (cause) => groupOf(cause) + entryOf(cause.trigger, triggers.get(groupOf(cause)) ?? []);
 }

@@ -18,7 +18,6 @@ import { ranCommands, simulatesOwnCore } from "../../../scenarios/history/tested
 import type { RunCause, RunSummary } from "../../../scenarios/run.ts";
 import { amountText, countText } from "../../html.ts";
 import { type ExplainedSummary, firstViolationOf } from "../explanation.ts";
-import { groupBy } from "../groups.ts";
 import { groupsOfCauses } from "./cause-groups.ts";
 import { originsOfSideEffects } from "./side-effects.ts";
 
@@ -91,7 +90,7 @@ export function causesOf(
       return { run: showing(run, cause), position, cause, key: cause.cause, group, excuse, causes };
     });
   });
-  const groups = groupBy(found, ({ group, excuse }) => `${group} ${excuse}`).map(([, group]) => group);
+  const groups = [...Map.groupBy(found, ({ group, excuse }) => `${group} ${excuse}`)].map(([, group]) => group);
   const causes = isSeparate
     ? groups.map((group) => toldTogether(group))
     : entriesOf(groups, runsByGroup(runs, groupOfTold));
@@ -151,7 +150,7 @@ function toldTogether(own: readonly Found[], joined: readonly (readonly Found[])
   const group = [...own, ...joined.flat()];
   const best = bestOf(own);
   const { key, excuse, run: example } = best;
-  const byCause = new Map(groupBy(group, (found) => found.key));
+  const byCause = Map.groupBy(group, (found) => found.key);
   const ofRuns = group.map(({ causes = [] }) => causes);
   const following = [...byCause.keys()].flatMap((cause) => harmsOf(cause, ofRuns)).filter((it) => !byCause.has(it));
   const ownNames = [key, shrunkCauseOf(key, example.summary)];
@@ -241,7 +240,7 @@ export const areAtPoints = (runs: readonly ListedRun[]): boolean =>
 
 /** `leader-killed 3, 17; steady 5; and 20 more`. */
 export function seedsText(runs: readonly ListedRun[]): string {
-  const seeds = groupBy(runs.slice(0, seedsShownMax), ({ summary }) => summary.scenario).map(
+  const seeds = [...Map.groupBy(runs.slice(0, seedsShownMax), ({ summary }) => summary.scenario)].map(
     ([scenario, group]) =>
       `${scenario} ${[...new Set(group.map(({ summary }) => summary.origin ?? summary.seed))].join(", ")}`,
   );

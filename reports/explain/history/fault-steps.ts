@@ -19,7 +19,6 @@ import {
   type PlannedFault,
 } from "../../../scenarios/plan/faults.ts";
 import type { StoryStep } from "../../../scenarios/run.ts";
-import { groupBy } from "../groups.ts";
 import { idleFaultsOf, replacedAtOnce } from "./idle-faults.ts";
 import { titlesIn } from "./node-titles.ts";
 
@@ -112,7 +111,7 @@ function chosenOf(events: readonly FaultEvent[], member: string | undefined): Fa
   // A repair alone would leave the reader without its fault.
   const repaired = made.filter((it) => last.some(({ atMs }) => atMs === endOf(it))).slice(lastFaultsMax - fewFaultsMax);
   const own = member === undefined ? [] : made.filter((it) => hits(it, member) && !isRepairName(it.fault));
-  const ofMember = groupBy(own, ({ fault }) => fault).flatMap(([, same]) => same.slice(-1));
+  const ofMember = [...Map.groupBy(own, ({ fault }) => fault)].flatMap(([, same]) => same.slice(-1));
   return [...last, ...lasting, ...repaired, ...ofMember];
 }
 
@@ -123,7 +122,7 @@ function lateCallsDuring({ fromMs, toMs }: Span, events: readonly FaultEvent[]):
     ({ fault, result, atMs }) =>
       fault === "lateFileCalls" && result === "done" && atMs <= toMs && periods.some((it) => it.fromMs === atMs),
   );
-  return groupBy(active, ({ members }) => String(members)).flatMap(([, same]) => same.slice(-1));
+  return [...Map.groupBy(active, ({ members }) => String(members))].flatMap(([, same]) => same.slice(-1));
 }
 
 /** A cause can name a crash, an operation or the damage of a disk, however many faults have followed it. */
@@ -199,7 +198,7 @@ function sourcesOf(
 ): Map<FaultEvent, Fault | undefined> {
   const events = history.filter((event) => event.type === "fault");
   const hasPositions = events.some((event) => event.planned !== undefined);
-  const waiting = new Map(groupBy(planned, ({ fault }): string => fault.fault));
+  const waiting = Map.groupBy(planned, ({ fault }): string => fault.fault);
   const sourceOf = (event: FaultEvent): PlannedFault | undefined => {
     if (event.site !== undefined)
       return planned.findLast(({ atMs, fault }) => atMs <= event.atMs && isSleepOf(fault, event));

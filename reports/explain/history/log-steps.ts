@@ -10,7 +10,6 @@ import { isOfNetwork, reportsError } from "../../../scenarios/log/end-reason.ts"
 import { identityOf } from "../../../scenarios/log/identity.ts";
 import { hasFields, isStackLine, logLineOf } from "../../../scenarios/log/lines.ts";
 import { secondsText } from "../../html.ts";
-import { groupBy } from "../groups.ts";
 import type { TimedStep } from "./fault-steps.ts";
 import type { TitleOf } from "./node-titles.ts";
 
@@ -57,9 +56,9 @@ export function logSteps(violation: Violation, choice: LogChoice): TimedStep[] {
   const isOwn = ({ member }: { readonly member: string }): boolean => members.length === 0 || members.includes(member);
   const errors = lines.filter((line) => reportsError(line) && !isOfNetwork(line));
   // The first error often causes the later ones.
-  const [first, ...later] = groupBy(errors.some(isOwn) ? errors.filter(isOwn) : errors, ({ message }) =>
-    identityOf(message),
-  ).map(([, [one]]) => one);
+  const [first, ...later] = [
+    ...Map.groupBy(errors.some(isOwn) ? errors.filter(isOwn) : errors, ({ message }) => identityOf(message)),
+  ].map(([, [one]]) => one);
   const ofLast = lines.filter(({ member }) => member === members.at(-1));
   const own = ofLast.length > 0 ? ofLast : lines.filter(isOwn);
   const notable = own.filter((line) => !line.isRoutine && !isOfNetwork(line));

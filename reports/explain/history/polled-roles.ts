@@ -7,7 +7,6 @@
  */
 import type { HistoryEvent, HistoryMeta, RoleEvent } from "../../../scenarios/history/history.ts";
 import { unreported } from "../../../scenarios/history/operations.ts";
-import { groupBy } from "../groups.ts";
 
 /** A poll usually shows a new role within this time. */
 export const pollLagMsMax = 1_000;
@@ -24,9 +23,9 @@ export const isPolled = ({ role, isLogged }: RoleEvent, meta: HistoryMeta | unde
 export function withCredibleTerms(history: readonly HistoryEvent[]): readonly HistoryEvent[] {
   if (history.find((event) => event.type === "meta")?.world !== "real") return history;
   const roles = history.filter((event) => event.type === "role");
-  const doubtful = new Set(groupBy(roles, ({ member }) => member).flatMap(([, own]) => laggingRoles(own)));
+  const doubtful = new Set([...Map.groupBy(roles, ({ member }) => member)].flatMap(([, own]) => laggingRoles(own)));
   const leaders = roles.filter((event) => event.role === "leader" && !doubtful.has(event));
-  for (const [, claims] of groupBy(leaders, ({ term }) => term)) {
+  for (const [, claims] of Map.groupBy(leaders, ({ term }) => term)) {
     // A member that lags leads a later term, so it is seen after the true leader.
     const { member } = claims.find(({ isLogged }) => isLogged) ?? claims[0];
     for (const claim of claims) if (claim.member !== member) doubtful.add(claim);

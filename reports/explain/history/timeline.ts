@@ -11,7 +11,6 @@ import { madeFaults } from "../../../scenarios/history/made-faults.ts";
 import { returnText, watchText } from "../../../scenarios/history/operation-text.ts";
 import type { TraceEvent } from "../../../scenarios/history/trace.ts";
 import { isRepairName } from "../../../scenarios/plan/faults.ts";
-import { groupBy } from "../groups.ts";
 import { type MemberLane, memberLanes } from "./members.ts";
 import { pairOperations, type ShownPair } from "./pairs.ts";
 import { programText, type ShownEvent, watcherOf, watchReplyText } from "./shown-history.ts";
@@ -128,7 +127,7 @@ function processLanes(history: readonly ShownEvent[]): ProcessLane[] {
   const { members = [] } = history.find((event) => event.type === "meta") ?? {};
   // The remarks about a machine of a folder do not make it a client.
   const events = history.filter((event) => event.type === "program").filter(({ caller }) => !members.includes(caller));
-  return groupBy(events, ({ caller }) => caller).map(([label, own]) => ({
+  return [...Map.groupBy(events, ({ caller }) => caller)].map(([label, own]) => ({
     label,
     events: own.map((event) => ({
       atMs: event.atMs,
@@ -143,7 +142,7 @@ const logLineLengthMax = 600;
 
 function logLanes(trace: readonly TraceEvent[]): ProcessLane[] {
   const lines = trace.filter(({ isLog }) => isLog);
-  return groupBy(lines, ({ lane }) => lane).map(([label, own]) => ({
+  return [...Map.groupBy(lines, ({ lane }) => lane)].map(([label, own]) => ({
     label,
     events: own.map(({ atMs = 0, text, label: message, isRoutine }) => ({
       atMs,

@@ -4,7 +4,6 @@
 
 import { operationsIn } from "../../../scenarios/findings/circumstances.ts";
 import type { HistoryEvent, HistoryKeyValue, OperationAnswer } from "../../../scenarios/history/history.ts";
-import { groupBy } from "../groups.ts";
 import type { OperationPair } from "./pairs.ts";
 
 /**
@@ -24,7 +23,7 @@ export function effectsOfUnknownCalls(
         }),
   );
   const doubtful = new Map(
-    groupBy(writes, ({ written }) => written).flatMap(([written, [write, other]]) =>
+    [...Map.groupBy(writes, ({ written }) => written)].flatMap(([written, [write, other]]) =>
       write.isUnknown && other === undefined ? [[written, write.id] as const] : [],
     ),
   );

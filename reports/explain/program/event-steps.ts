@@ -6,7 +6,6 @@ import { firstWords } from "../../../core/text.ts";
 import type { HistoryEvent, ProgramEvent } from "../../../scenarios/history/history.ts";
 import { programCaller } from "../../../scenarios/program/program-failure.ts";
 import type { StoryStep } from "../../../scenarios/run.ts";
-import { groupBy } from "../groups.ts";
 
 const textLengthMax = 100;
 const quotedLengthMin = 12;
@@ -59,7 +58,7 @@ export function nearbySteps(
         .filter(({ atMs }) => Math.abs(atMs - timeMs) <= nearMs)
         .sort((a, b) => Math.abs(a.atMs - timeMs) - Math.abs(b.atMs - timeMs)),
     );
-  const distinct = groupBy(near, ({ text }) => text.replace(/\d+/g, "")).map(([, [first]]) => first);
+  const distinct = [...Map.groupBy(near, ({ text }) => text.replace(/\d+/g, ""))].map(([, [first]]) => first);
   return (distinct.length > 0 ? distinct.slice(0, nearbyMax) : own.slice(-1)).map((event) => stepOf(event, all));
 }
 

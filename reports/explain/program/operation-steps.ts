@@ -13,7 +13,6 @@ import { endOfProgram, operatorCaller } from "../../../scenarios/program/program
 import type { Concern } from "../../../scenarios/program/rules/concern.ts";
 import type { RunResult, StoryStep } from "../../../scenarios/run.ts";
 import { durationText } from "../../html.ts";
-import { groupBy } from "../groups.ts";
 import { type OperationPair, pairOperations } from "../history/pairs.ts";
 import { watchReplyText } from "../history/shown-history.ts";
 import { effectText } from "../history/unknown-outcomes.ts";
@@ -224,5 +223,5 @@ function expirySteps(
 }
 
 function firstOfEach<Item>(items: readonly Item[], keyOf: (item: Item) => unknown): Item[] {
-  return groupBy(items, keyOf).map(([, [first]]) => first);
+  return [...Map.groupBy(items, keyOf)].map(([, [first]]) => first);
 }

@@ -4,7 +4,6 @@
 import { worstFirst } from "../../../scenarios/program/go/go-tests.ts";
 import type { RunResult, TestResult } from "../../../scenarios/run.ts";
 import { amountText } from "../../html.ts";
-import { groupBy } from "../groups.ts";
 
 export interface SummedTest extends TestResult {
   readonly scenario: string;
@@ -15,7 +14,7 @@ export interface SummedTest extends TestResult {
 /** Each test has its most telling outcome. */
 export function summedTests(runs: readonly Pick<RunResult, "scenario" | "tests">[]): SummedTest[] {
   const all = runs.flatMap(({ scenario, tests = [] }) => tests.map((test) => ({ ...test, scenario })));
-  return groupBy(all, ({ scenario, name }) => `${scenario}\n${name}`).map(([, results]) => {
+  return [...Map.groupBy(all, ({ scenario, name }) => `${scenario}\n${name}`)].map(([, results]) => {
     const rankOf = ({ outcome }: TestResult): number => worstFirst.indexOf(outcome);
     const told = results.reduce((worst, result) => (rankOf(result) < rankOf(worst) ? result : worst));
     const count = results.filter(({ outcome }) => outcome === told.outcome).length;

@@ -1,12 +1,11 @@
 /*
- * Turns the bytes of a history file or stream into its plain bytes, piece by piece. gzip is built in; zstd, xz and bzip2
- * need the program of that name, because Node 20 cannot read them. The first bytes identify the kind, so standard input
- * works like a file.
+ * Turns the bytes of a history file or stream into its plain bytes, piece by piece. Node reads gzip and zstd; xz and
+ * bzip2 need the program of that name. The first bytes identify the kind, so standard input works like a file.
  */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { pipeline, Readable } from "node:stream";
-import { createGunzip } from "node:zlib";
+import { pipeline, Readable, type Transform } from "node:stream";
+import { createGunzip, createZstdDecompress } from "node:zlib";
 import { messageOf } from "../../../core/text.ts";
 import { UsageError } from "../../exit-code.ts";
 
@@ -86,9 +85,9 @@ async function* unpacked(name: string, source: AsyncIterable<Uint8Array | string
 
 async function* decompressed(name: string, input: Readable, program: string): AsyncGenerator<Buffer> {
   try {
+    const decoder = decoderOf(program);
     // The stream that is read reports every error of the pipeline.
-    if (program === "gzip") yield* pipeline(input, createGunzip({ chunkSize: pieceBytes }), () => undefined);
-    else yield* outputOf(program, input);
+    yield* decoder === undefined ? outputOf(program, input) : pipeline(input, decoder, () => undefined);
   } catch (cause) {
     if (cause instanceof UsageError) throw cause;
     const isMissing = cause instanceof Error && "code" in cause && cause.code === "ENOENT";
@@ -97,6 +96,12 @@ async function* decompressed(name: string, input: Readable, program: string): As
   } finally {
     input.destroy();
   }
+}
+
+function decoderOf(program: string): Transform | undefined {
+  if (program === "gzip") return createGunzip({ chunkSize: pieceBytes });
+  // Without this option, a later frame with a damaged start would end the history without an error.
+  return program === "zstd" ? createZstdDecompress({ chunkSize: pieceBytes, rejectGarbageAfterEnd: true }) : undefined;
 }
 
 async function* outputOf(program: string, input: Readable): AsyncGenerator<Buffer> {

@@ -6,7 +6,7 @@ import { UsageError } from "../../exit-code.ts";
 import { heapLimitBytes } from "../../heap-size.ts";
 
 const mebibyte = 2 ** 20;
-/** The part of the limit that Node 20 reserves for young objects. Node 24 reserves more. */
+/** A margin for young objects. V8 counts their space in its limit, and chooses its size from the machine's memory. */
 const youngBytes = 48 * mebibyte;
 /** Above this share of the limit, V8 gives up because its collections free too little. */
 const usableShare = 0.8;

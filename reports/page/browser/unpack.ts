@@ -3,8 +3,6 @@
  */
 
 export function unpack(packed: string): Response {
-  const text = atob(packed.trim());
-  const bytes = new Uint8Array(text.length);
-  for (let position = 0; position < text.length; position++) bytes[position] = text.charCodeAt(position);
+  const bytes = Uint8Array.fromBase64(packed);
   return new Response(new Blob([bytes]).stream().pipeThrough(new DecompressionStream("gzip")));
 }

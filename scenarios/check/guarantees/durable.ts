@@ -5,7 +5,6 @@
 
 import { assert } from "../../../core/index.ts";
 import { counted } from "../../../core/text.ts";
-import { groupMap } from "../../grouping.ts";
 import type { HistoryKeyValue, OperationAnswer } from "../../history/history.ts";
 import { kvText, opText } from "../../history/operation-text.ts";
 import {
@@ -105,7 +104,7 @@ interface Sighting {
 
 /** Finds acknowledged writes whose revision belongs to another change. Of the writers of one revision, one can be right. */
 function replacedWrites(history: CompactHistory): Violation[] {
-  const writers = groupMap(acknowledgedWritesOf(history), ({ revision }) => revision);
+  const writers = Map.groupBy(acknowledgedWritesOf(history), ({ revision }) => revision);
   const contradicted: Violation[] = [];
   const lastSightings = new Map<readonly Op[], Sighting>();
   forEachSighting(history, (sighting) => {

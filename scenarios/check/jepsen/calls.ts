@@ -3,7 +3,6 @@
  * keeps twelve integers for each call.
  */
 
-import { groupMap } from "../../grouping.ts";
 import { enlarged } from "../../history/integer-lists.ts";
 import { never } from "../../history/operations.ts";
 import { type EdnValue, EdnValues, nil } from "../../history/text/edn-values.ts";
@@ -234,7 +233,7 @@ export class JepsenCalls {
 
   /** The calls of each key, in the order of the first calls. Use it only after all calls have their keys. */
   get byKey(): ReadonlyMap<EdnValue, readonly number[]> {
-    this.#byKey ??= groupMap(Array(this.length).keys(), this.key);
+    this.#byKey ??= Map.groupBy(Array(this.length).keys(), this.key);
     return this.#byKey;
   }
 

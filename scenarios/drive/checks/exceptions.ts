@@ -4,7 +4,6 @@
 
 import type { Violation } from "../../check/verdict.ts";
 import type { Untested } from "../../findings/untested.ts";
-import { groupMap } from "../../grouping.ts";
 import { announces } from "../../log/end-reason.ts";
 import type { ExceptionEntry, LogEntry } from "../../log/entries.ts";
 import { identityOf } from "../../log/identity.ts";
@@ -206,7 +205,7 @@ const doubtOfUnread = ([node, message]: readonly [string, string]): Untested =>
   doubtOfError(node, message, "its log has the report of an exception that is cut short or has an unknown form");
 
 function firstOfEachKind(violations: readonly Violation[]): Violation[] {
-  const kinds = groupMap(violations, ({ member, rule, identity }) => `${member} ${rule} ${identity}`);
+  const kinds = Map.groupBy(violations, ({ member, rule, identity }) => `${member} ${rule} ${identity}`);
   return [...kinds.values()].map(([first]) => first);
 }
 

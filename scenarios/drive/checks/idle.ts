@@ -6,7 +6,6 @@
  */
 
 import type { Violation } from "../../check/verdict.ts";
-import { groupMap } from "../../grouping.ts";
 import { compareText } from "../../history/operations.ts";
 import { identityOf } from "../../log/identity.ts";
 import { logLineOf } from "../../log/lines.ts";
@@ -158,7 +157,7 @@ class IdleAudit implements Observer {
 /** Returns the message that occurs most often, apart from its numbers. A tie goes to the first in the alphabet. */
 function commonestOf(lines: readonly string[]): string | undefined {
   const messages = lines.map((line) => logLineOf(line).message);
-  const byForm = groupMap(messages, identityOf);
+  const byForm = Map.groupBy(messages, identityOf);
   const most = Math.max(...[...byForm.values()].map(({ length }) => length));
   // A period can begin or end in the middle of one turn of the loop.
   const [form = ""] = [...byForm].flatMap(([each, { length }]) => (length >= most - 1 ? each : [])).sort(compareText);

@@ -3,7 +3,6 @@
  * occurrence is found too. Sender and receiver do not count, because a retry often goes to another machine.
  */
 
-import { groupMap } from "../../grouping.ts";
 import { isOpaque } from "./message-text.ts";
 import { loadMsOf, type Output, outputsMax, outputsOf, type RecordedRun } from "./outputs.ts";
 
@@ -25,12 +24,12 @@ export interface Comparison {
 /** @param faultMs the time of the first fault */
 export function compare(outputs: readonly Output[], baseline: RecordedRun, faultMs: number): Comparison {
   const all = outputsOf(baseline);
-  const usual = groupMap(all, ({ template }) => template);
+  const usual = Map.groupBy(all, ({ template }) => template);
   const loadMs = loadMsOf(baseline);
   // Nothing is known about the time after the last output that was read.
   const knownMs = all[outputsMax - 1]?.atMs ?? Infinity;
   const endMs = Math.min(knownMs, baseline.history.findLast((event) => event.type === "program")?.atMs ?? 0);
-  const present = groupMap(outputs, ({ template }) => template);
+  const present = Map.groupBy(outputs, ({ template }) => template);
   // A client can put several heartbeats into one message, in any combination.
   const periodicWords = new Set(
     [...usual].flatMap(([template, own]) =>
@@ -56,7 +55,7 @@ const commonMin = 3;
 /** Counts the outputs that have arrived with the same content. */
 function counterOf(outputs: readonly Output[]): (output: Output) => number {
   const keyOf = ({ words, event }: Output): string => `${event.checksum} ${words}`;
-  const equal = groupMap(outputs.filter(hasArrived), keyOf);
+  const equal = Map.groupBy(outputs.filter(hasArrived), keyOf);
   return (output) => equal.get(keyOf(output))?.length ?? 0;
 }
 
@@ -104,8 +103,8 @@ function* extrasAmong(own: readonly Output[], known: readonly Output[], faultMs:
       own.every(({ values }) => seen.has(values[at])) || (seen.size === 1 && /^\d{1,3}$/.test([...seen].join())),
   );
   const keyOf = ({ values }: Output): string => values.filter((_, at) => isStable[at]).join();
-  const usual = groupMap(known, keyOf);
-  for (const [key, equal] of groupMap(own, keyOf)) {
+  const usual = Map.groupBy(known, keyOf);
+  for (const [key, equal] of Map.groupBy(own, keyOf)) {
     const count = usual.get(key)?.length ?? 0;
     if (equal.length <= count) continue;
     const ids = [...columns.keys()].filter((at) => !isStable[at] && columns[at]?.size === known.length);

@@ -3,7 +3,6 @@
  * what a machine did around its fault, and then all else that the run without faults lacks.
  */
 
-import { groupMap } from "../../grouping.ts";
 import type { FaultEvent } from "../../history/history.ts";
 import { isOfNetwork, reportsError } from "../../log/end-reason.ts";
 import { logLineOf } from "../../log/lines.ts";
@@ -179,7 +178,7 @@ function exchangesOf(outputs: readonly Output[], { extras, routine }: Comparison
       const isPush = reply !== undefined && routine.has(first) && reply.sentMs - first.atMs > delayMs;
       return isPush ? { first: reply, reply: undefined, count } : { first, reply, count };
     });
-  const equal = groupMap(all, ({ first, reply = first }) => {
+  const equal = Map.groupBy(all, ({ first, reply = first }) => {
     const period = faults.findLastIndex(({ atMs }) => atMs <= first.atMs);
     return [
       period,

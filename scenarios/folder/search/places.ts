@@ -2,7 +2,6 @@
  * Orders the points of services. Requests that change something come first, and handshakes and heartbeats last.
  */
 
-import { groupMap } from "../../grouping.ts";
 import { spread } from "./points.ts";
 import { isWithCommands, type KnownPoint, type StepKind } from "./step-kinds.ts";
 
@@ -32,8 +31,8 @@ interface Kind {
 /** Within one role the machines take turns. If two workers send the same request, the second one's comes later. */
 export function placesOf(stepKinds: readonly StepKind[]): Place[] {
   const kinds = stepKinds.flatMap(byMeaning);
-  const twins = new Set([...groupMap(kinds, ({ first }) => workOf(first)).values()].flatMap((it) => it.slice(1)));
-  const groups = groupMap(kinds, ({ first, isMinor }) =>
+  const twins = new Set([...Map.groupBy(kinds, ({ first }) => workOf(first)).values()].flatMap((it) => it.slice(1)));
+  const groups = Map.groupBy(kinds, ({ first, isMinor }) =>
     [first.node, first.call, first.exchange?.role, isMinor, isWithCommands(first)].join(),
   );
   const places = [...groups.values()].flatMap((group) =>
@@ -53,10 +52,12 @@ export function placesOf(stepKinds: readonly StepKind[]): Place[] {
 
 /** Equal words can have several meanings: a poll finds a job or none, and a commit follows different statements. */
 function byMeaning({ points: all, isRoutine }: StepKind): Kind[] {
-  return [...groupMap(all, ({ exchange }) => [exchange?.role, exchange?.statement].join()).values()].map((points) => {
-    const [first] = points;
-    return { first, points, isMinor: isRoutine || (first.call === "send" && first.receiver === undefined) };
-  });
+  return [...Map.groupBy(all, ({ exchange }) => [exchange?.role, exchange?.statement].join()).values()].map(
+    (points) => {
+      const [first] = points;
+      return { first, points, isMinor: isRoutine || (first.call === "send" && first.receiver === undefined) };
+    },
+  );
 }
 
 /** Equal for the same request of two clients, and for the replies to it. */

@@ -8,7 +8,6 @@
  * A suite has many more kinds of steps than its search has runs, so it begins with the faults of first-losses.ts.
  */
 
-import { groupMap } from "../../grouping.ts";
 import type { PointFault, PointFaultKind } from "../../plan/folder-plan.ts";
 import type { Plan } from "../../plan/plan.ts";
 import type { TestFolder } from "../folder.ts";
@@ -272,7 +271,7 @@ const isBeyond = ({ turn, isBasic }: Attempt, turns: number): boolean => turn >=
 function staggered(all: readonly Queued[]): Queued[] {
   const roleOf = ({ place }: Queued) => place.point.exchange?.role;
   let plainQueues = 0;
-  return [...groupMap(all, ({ queue }) => queue).values()].flatMap((queue) => {
+  return [...Map.groupBy(all, ({ queue }) => queue).values()].flatMap((queue) => {
     if (queue[0].isAimed) return queue;
     const leading = queue.filter((it) => roleOf(it) === roleOf(queue[0]));
     return [...new Set([...leading.slice(plainQueues++ % leading.length), ...queue])];

@@ -2,7 +2,6 @@
  * Says why faults could show nothing in a test suite that passes.
  */
 
-import { groupMap } from "../../grouping.ts";
 import { kindOf, type TestFolder } from "../folder.ts";
 import type { LoggedRequest } from "../requests/requests.ts";
 import type { Survey } from "../search/points.ts";
@@ -14,7 +13,7 @@ const pollsMin = 500;
 
 /** The reason and the remedy for a run beyond `suiteWorkMax`. @param requests those of its tests so far */
 export function excessText(requests: readonly Pick<LoggedRequest, "key" | "label" | "peer">[]): string {
-  const [most] = [...groupMap(requests, ({ key }) => key).values()].sort((a, b) => b.length - a.length);
+  const [most] = [...Map.groupBy(requests, ({ key }) => key).values()].sort((a, b) => b.length - a.length);
   const remedy =
     most !== undefined && most.length >= Math.max(pollsMin, requests.length / 4)
       ? `the tests have sent ${most[0].label || `one request to ${most[0].peer}`} ${most.length} times, so let that loop pause between its requests, or leave its test out`

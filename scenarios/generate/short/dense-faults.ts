@@ -4,7 +4,7 @@
  * runs a second, sparser sequence overlaps the first.
  */
 
-import { defaultMemberConfig, type Random, withFields } from "../../../core/index.ts";
+import { defaultMemberConfig, type Random } from "../../../core/index.ts";
 import type { PlannedFault } from "../../plan/faults.ts";
 import type { CriticalMoment } from "../../plan/moments.ts";
 import type { GenerationContext } from "../../plan/scenario.ts";
@@ -31,7 +31,7 @@ export function denseFaults(context: GenerationContext, options: DenseOptions): 
     ...options.classes,
   ];
   const electionMs = electionMsOf(context);
-  const episodeContext = withFields(context, { random, members: [...context.members, ...context.spares] });
+  const episodeContext = { ...context, random, members: [...context.members, ...context.spares] };
   const sequenceFrom = (firstMs: number, quietMsMax: number): PlannedFault[] =>
     sequence({
       firstMs,

@@ -4,7 +4,7 @@
  * The cost of a run depends on its operations and ticks, not on its simulated time. So elections take few ticks, and
  * ticks are long: leases still expire, and the seconds that the checks allow for catching up cost few events.
  */
-import { type Random, withFields } from "../../../core/index.ts";
+import { type Random } from "../../../core/index.ts";
 import type { PlannedFault } from "../../plan/faults.ts";
 import { profiles } from "../../plan/profile.ts";
 import type { GenerationContext, ShortRun, Workload } from "../../plan/scenario.ts";
@@ -48,7 +48,7 @@ function workloadOf(topic: Topic, random: Random): Workload {
   // Most clients stay with their member, so that it gets requests while it is isolated and right after a restart.
   return (context) => {
     const { clients, watches } = workload(context);
-    return { clients: clients.map((client) => withFields(client, { failover: client.client <= 2 })), watches };
+    return { clients: clients.map((client) => ({ ...client, failover: client.client <= 2 })), watches };
   };
 }
 

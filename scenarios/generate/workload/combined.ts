@@ -3,7 +3,6 @@
  * queries of an operator. In some seeds it is users whose rights change while they work.
  */
 
-import { withFields } from "../../../core/index.ts";
 import type { PlannedClient, PlannedWatch } from "../../plan/plan.ts";
 import type { GenerationContext, Workload } from "../../plan/scenario.ts";
 import { between, withProbability } from "../../random-values.ts";
@@ -40,9 +39,7 @@ export const combinedMix =
 
 /** One third of the clients ask members without a leader to refuse their calls at once. */
 const maybeRequireLeader = (client: PlannedClient, context: GenerationContext): PlannedClient =>
-  withProbability(context.random.fork(`leader/${client.client}`), 33)
-    ? withFields(client, { requireLeader: true })
-    : client;
+  withProbability(context.random.fork(`leader/${client.client}`), 33) ? { ...client, requireLeader: true } : client;
 
 /** Watches of all keys are never cancelled: the checks need them to know the operation of each revision. */
 function maybeCancel(watch: PlannedWatch, context: GenerationContext): PlannedWatch {
@@ -50,5 +47,5 @@ function maybeCancel(watch: PlannedWatch, context: GenerationContext): PlannedWa
   const isOfAll = watch.key === "\0";
   return isOfAll || withProbability(random, 70)
     ? watch
-    : withFields(watch, { cancelAfterMs: between(random, { min: 300, max: 3_000 }) });
+    : { ...watch, cancelAfterMs: between(random, { min: 300, max: 3_000 }) };
 }

@@ -3,7 +3,6 @@
  * and weights others more. A bug that needs many deletes, for example, is rare in an even mix.
  */
 
-import { withFields } from "../../../core/index.ts";
 import type { PlannedCall, PlannedClient, PlannedOperation } from "../../plan/plan.ts";
 import type { GenerationContext, Workload } from "../../plan/scenario.ts";
 import { between, oneOf, withProbability } from "../../random-values.ts";
@@ -51,7 +50,7 @@ export const mix =
 function generateSources(random: GenerationContext["random"], sources: readonly OperationSource[]): OperationSource[] {
   return sources
     .filter((_, position) => position === 0 || withProbability(random, 80))
-    .map((source) => withFields(source, { weight: source.weight * oneOf(random, [1, 1, 2, 4]) }));
+    .map((source) => ({ ...source, weight: source.weight * oneOf(random, [1, 1, 2, 4]) }));
 }
 
 function generateClient(
@@ -97,9 +96,7 @@ function generateCalls(
 
 /** A short run has few revisions, so its reads and compactions go less far back. */
 export const withinShortHistory = (operation: PlannedOperation): PlannedOperation =>
-  "revisionBack" in operation
-    ? withFields(operation, { revisionBack: Math.floor(operation.revisionBack / 10) })
-    : operation;
+  "revisionBack" in operation ? { ...operation, revisionBack: Math.floor(operation.revisionBack / 10) } : operation;
 
 /** Returns the position of the weight that contains this point of the sum of all weights. */
 export function positionOf(weights: readonly number[], point: number): number {

@@ -6,7 +6,7 @@
  * normal operations, log in from time to time, and try to use leases that hold keys of others. About half of their
  * requests are refused, as they should be.
  */
-import { type Random, withFields } from "../../../core/index.ts";
+import { type Random } from "../../../core/index.ts";
 import type { AuthOperation } from "../../history/history.ts";
 import type { PlannedCall, PlannedClient, PlannedOperation } from "../../plan/plan.ts";
 import type { GenerationContext, Workload } from "../../plan/scenario.ts";
@@ -175,12 +175,10 @@ export const usersAndRights =
     return {
       // Half of the users never change their member. Each member stores tokens by itself and might keep one too long.
       clients: [
-        ...clients.map((client) =>
-          withFields(client, { user: userOf(client.client), failover: client.client % 2 === 0 }),
-        ),
+        ...clients.map((client) => ({ ...client, user: userOf(client.client), failover: client.client % 2 === 0 })),
         root,
       ],
       // Watches belong to root, because the checks need all events.
-      watches: watches.map((watch) => withFields(watch, { user: "root" })),
+      watches: watches.map((watch) => ({ ...watch, user: "root" })),
     };
   };

@@ -3,7 +3,6 @@
  * others watch one key or a range, with filters, late starts or slow reading.
  */
 
-import { withFields } from "../../../core/index.ts";
 import type { PlannedWatch } from "../../plan/plan.ts";
 import type { GenerationContext } from "../../plan/scenario.ts";
 import { between, oneOf, withProbability } from "../../random-values.ts";
@@ -85,5 +84,5 @@ function partialWatch(
   // reply.
   const hearsOtherwise = planned.progressNotify || planned.progressRequestMs > 0;
   const asksAtOnce = !hearsOtherwise && withProbability(context.random.fork(`watch/asks/${options.number}`), 50);
-  return asksAtOnce ? withFields(planned, { asksAtOnce }) : planned;
+  return asksAtOnce ? { ...planned, asksAtOnce } : planned;
 }

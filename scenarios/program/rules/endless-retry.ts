@@ -2,7 +2,6 @@
  * The rule `endless-retry`. It judges only definite refusals, such as "lease not found" or "compacted". A timeout says
  * nothing about the request, and a call that was refused before the first fault is refused by design.
  */
-import { groupMap } from "../../grouping.ts";
 import type { Operation } from "../../history/history.ts";
 import { operationText, watchText } from "../../history/operation-text.ts";
 import { type Concern, type Evidence, recoveryMs, secondsText } from "./concern.ts";
@@ -65,7 +64,7 @@ const refusalKindOf = ({ request, refusal }: Attempt): string => `${request} ${r
 /** The kinds of requests that the instance has repeated in spite of their refusal. */
 export function repeatedRefusalsOf(instance: Instance): string[] {
   const refused = [...attemptsOf(instance)].filter(({ refusal }) => refusal !== undefined);
-  return [...groupMap(refused, refusalKindOf)].flatMap(([kind, { length }]) => (length >= refusalsMin ? kind : []));
+  return [...Map.groupBy(refused, refusalKindOf)].flatMap(([kind, { length }]) => (length >= refusalsMin ? kind : []));
 }
 
 function* attemptsOf({ calls, watches }: Instance): Generator<Attempt> {

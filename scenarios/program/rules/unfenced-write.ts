@@ -8,7 +8,6 @@
  */
 
 import type { LogEntry } from "../../check/revision-log.ts";
-import { groupMap } from "../../grouping.ts";
 import { quoteBytes } from "../../history/operation-text.ts";
 import type { Activity } from "./activity.ts";
 import type { Concern } from "./concern.ts";
@@ -25,7 +24,7 @@ type HeldWrite = Write & { readonly held: LeasedKey };
 
 /** @param logOf returns the changes by revision. They include writes whose replies were lost, and expiries */
 export function unfencedWrites(activity: Activity, logOf: () => readonly (LogEntry | undefined)[]): Concern[] {
-  const locks = groupMap(activity.leases.ofLocks, ({ lock }) => lock);
+  const locks = Map.groupBy(activity.leases.ofLocks, ({ lock }) => lock);
   const lost = [...locks.values()].filter((keys) => keys.some((held) => mayHaveLost(held, keys, activity)));
   if (lost.length === 0) return [];
   const log = logOf().flatMap((entry) => entry ?? []);
@@ -72,7 +71,7 @@ function writesByKey(log: readonly LogEntry[], { calls }: Activity): ReadonlyMap
     if (call?.instance === undefined || call.event.operation.op === "leaseRevoke") return [];
     return changes.map(({ key }) => ({ key, call, revision }));
   });
-  return groupMap(writes, ({ key }) => key);
+  return Map.groupBy(writes, ({ key }) => key);
 }
 
 function overwrittenSuccessor(

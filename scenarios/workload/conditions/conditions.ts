@@ -4,7 +4,6 @@
  */
 
 import { counted } from "../../../core/text.ts";
-import { groupMap } from "../../grouping.ts";
 import { someOf } from "../../random-values.ts";
 import { aFunction, name, namedOf, objectOf, trueOrFalse, wholeNumber } from "../../shape.ts";
 import { anyJson, differenceText, jsonOf, jsonText, shownJson } from "../json.ts";
@@ -125,7 +124,7 @@ const withoutChange =
 /** Whether a node has returned two different contents for one condition. */
 function showsChange({ calls }: Calls<ConditionRequest, ConditionAnswer>): boolean {
   const contents = calls.filter(({ request, answer }) => answer !== undefined && !denies(request, answer.value));
-  return [...groupMap(contents, ({ member, request }) => `${member} ${request.condition}`).values()].some(
+  return [...Map.groupBy(contents, ({ member, request }) => `${member} ${request.condition}`).values()].some(
     (answers) => new Set(answers.map(({ answer }) => jsonText(answer?.value))).size > 1,
   );
 }
@@ -150,7 +149,7 @@ function checkConditions({ calls, finalAt }: Calls<ConditionRequest, ConditionAn
 /** Compares the last answers of the nodes in each series. The final reads report a node that gives none. */
 function compareAnswers(calls: Calls<ConditionRequest, ConditionAnswer>["calls"]): Judgement {
   const answered = calls.flatMap((call) => (call.answer === undefined ? [] : { call, value: call.answer.value }));
-  const bySeries = groupMap(answered, ({ call: { request } }) => `${request.series} ${request.condition}`);
+  const bySeries = Map.groupBy(answered, ({ call: { request } }) => `${request.series} ${request.condition}`);
   let judged = 0;
   const anomalies = [...bySeries.values()].flatMap((series): Anomaly[] => {
     const lastByMember = new Map(series.map((it) => [it.call.member, it]));

@@ -10,7 +10,6 @@
  * - An answer of another node, even to the same client.
  * - A read of a missing key. It names no delete, and Yjs hides a value while its successor still waits for a dependency.
  */
-import { groupMap } from "../../grouping.ts";
 import { type RegisterCall, type RegisterHistory, RegisterWrites, type Write } from "./writes.ts";
 
 /** One step of a proof: `write` had seen `seen`, because its node had answered `sighting`. */
@@ -36,7 +35,7 @@ export class CausalOrder {
 
   constructor(history: RegisterHistory) {
     this.writes = new RegisterWrites(history);
-    this.#restarts = groupMap(history.restarts ?? [], ({ member }) => member);
+    this.#restarts = Map.groupBy(history.restarts ?? [], ({ member }) => member);
     for (const key of this.writes.keys) {
       for (const { op } of this.writes.of(key)) this.#sightings.set(op, op.outcome === "ok" ? [op] : []);
     }

@@ -4,7 +4,6 @@
 
 import { assert } from "../../../core/index.ts";
 import { counted } from "../../../core/text.ts";
-import { groupMap } from "../../grouping.ts";
 import { byTag, describeValue, either, listOf, name, objectOf, oneOfTexts, text, wholeNumber } from "../../shape.ts";
 import { namedValue, sizeOfValue, wholeValue } from "../large-values.ts";
 import { itemsOf } from "../lists/calls.ts";
@@ -260,7 +259,7 @@ function appendsOf({ calls }: TransactionCalls) {
   const appends = calls.flatMap((call) =>
     call.request.steps.flatMap((step) => (step.op === "append" ? { key: step.key, item: step.item, call } : [])),
   );
-  return groupMap(appends, ({ key }) => key);
+  return Map.groupBy(appends, ({ key }) => key);
 }
 
 /** An item is lost if the last read of its key through each member lacks it. The final reads report a member that lags. */

@@ -91,9 +91,7 @@ export function checkShell({ file, json }: Resolution, written: string, onNote: 
     value
       .split(/[\s,]+/)
       .every((word) =>
-        new RegExp(`(?<![a-z\\d])${JSON.stringify(word).slice(1, -1).replace(/\W/g, "\\$&")}(?![a-zA-Z\\d])`).test(
-          saved,
-        ),
+        new RegExp(`(?<![a-z\\d])${RegExp.escape(JSON.stringify(word).slice(1, -1))}(?![a-zA-Z\\d])`).test(saved),
       );
   const given = [...new Set([...names, "COMPOSE_PROFILES"])].filter(
     (name) => name in process.env && !/^(?:PWD|HOME|USER|PATH|HOSTNAME)$/.test(name),

@@ -21,7 +21,6 @@ import {
   requestIdOf,
   unreachable,
   type WriteId,
-  withFields,
   writeIdOf,
 } from "../../../core/index.ts";
 import { DamagedRecord } from "../../backend/damaged-records.ts";
@@ -524,7 +523,7 @@ export class MemberHost {
   #identity(): MemberStart["identity"] {
     const { name, memberId, clusterId } = this.#options;
     const identity: MemberStart["identity"] = { name, memberId, clusterId, clientUrls: [`http://${name}:2379`] };
-    return this.version === undefined ? identity : withFields(identity, { version: this.version });
+    return this.version === undefined ? identity : { ...identity, version: this.version };
   }
 
   #guard<Result>(body: () => Result): Result | undefined {

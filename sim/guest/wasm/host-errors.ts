@@ -1,14 +1,12 @@
 /*
  * Explains the exceptions of the host, so that none is taken for a failure of its guest.
  */
-import { types } from "node:util";
 import { messageOf, stackOf } from "../../../core/text.ts";
 import { HostError } from "../../../scenarios/program/run-errors.ts";
 
 /** WebAssembly throws these for a trap and for an exhausted stack. The guest can then still print its own stack. */
 export const isTrap = (error: unknown): boolean =>
-  (types.isNativeError(error) && error.name === "RuntimeError") ||
-  messageOf(error) === "Maximum call stack size exceeded";
+  (Error.isError(error) && error.name === "RuntimeError") || messageOf(error) === "Maximum call stack size exceeded";
 
 /** For an exception in a call of the guest to its host. */
 export const failedCall = (machine: string, cause: unknown): HostError =>

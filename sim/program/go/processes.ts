@@ -54,10 +54,7 @@ export class GoProcesses {
       text.replace(/\{(\w+)\}/g, (written, key: string) => given.get(key) ?? written);
     const own = Object.entries({ ETCD_ENDPOINTS: "{endpoints}", FAULTLINE_INSTANCE: "{instance}", ...env });
     const output: Uint8Array[] = [];
-    let resolve = (): void => {};
-    const result = new Promise<void>((settle) => {
-      resolve = settle;
-    });
+    const { promise: result, resolve } = Promise.withResolvers<void>();
     const failWith = (mishap: Omit<Mishap, "subject">): void =>
       fail(new Error(lines.failureOf(name, { subject: `the process ${name}`, ...mishap }).message));
     const onExit = (failure: string | undefined): void => {

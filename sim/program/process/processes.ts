@@ -72,15 +72,13 @@ export class SpawnedProcess<Result> implements TargetProcess, IncarnationOwner {
   readonly #options: ProcessesOptions & SpawnOptions;
   #current: Incarnation | undefined;
   #hasReturned = false;
-  #resolve: (result: Result) => void = () => {};
+  readonly #ending = Promise.withResolvers<Result>();
 
   constructor(name: string, main: ProcessMain<Result>, options: ProcessesOptions & SpawnOptions) {
     this.name = name;
     this.#main = main;
     this.#options = options;
-    this.result = new Promise((resolve) => {
-      this.#resolve = resolve;
-    });
+    this.result = this.#ending.promise;
   }
 
   get isIdle(): boolean {
@@ -94,7 +92,7 @@ export class SpawnedProcess<Result> implements TargetProcess, IncarnationOwner {
     this.incarnation += 1;
     this.#become("running", "started");
     const run = async (): Promise<void> => {
-      this.#resolve(await this.#main({ name: this.name, incarnation: this.incarnation }));
+      this.#ending.resolve(await this.#main({ name: this.name, incarnation: this.incarnation }));
       if (this.#current === current) this.#hasReturned = true;
     };
     current.run(() => void run().catch(current.crash));

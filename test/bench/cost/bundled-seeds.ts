@@ -12,7 +12,7 @@ import type { Bundle } from "./components.ts";
 import type { runSeeds } from "./seeds.ts";
 
 export async function loadSeeds(): Promise<{ readonly runSeeds: typeof runSeeds; readonly bundle: Bundle }> {
-  setV8Flags(Number.POSITIVE_INFINITY);
+  setV8Flags();
   // The bundle imports packages, so it lies inside the checkout.
   const directory = mkdtempSync(join(checkout, ".tsbuild", "bench-"));
   const path = join(directory, "seeds.mjs");

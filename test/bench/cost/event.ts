@@ -1,11 +1,9 @@
 /*
  * Measures the CPU time of one simulated event by component, and the share of the checks in a run.
  *
- *     node --import tsx test/bench/cost/event.ts [SCENARIO]
+ *     node test/bench/cost/event.ts [SCENARIO]
  *
- * With Node 20, these patterns cost time in hot code. The first two slow down other functions, so a profile hides them.
- * - Each result of `{ ...object, field }` can have its own shape, so every read of it misses V8's caches. `node --log-ic`
- *   lists the misses. List the fields, or use `withFields` of core.
+ * These patterns cost time in hot code. The first slows down other functions, so a profile hides it.
  * - A small integer that is computed from a number of 2^31 or more stays a floating-point number, and each field that
  *   receives it needs an allocation. `node --no-sparkplug --trace-generalization` prints such fields. Use `Math.trunc`.
  * - `list[list.length - 1]` of an empty list looks up the property "-1". Use `list.at(-1)`.

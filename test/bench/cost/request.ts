@@ -2,7 +2,7 @@
  * Measures the CPU time of a put and of a linearizable get by component, on one real member with 64 clients. The member
  * runs with the profiler, so the totals are higher than those of pair.ts.
  *
- *     node --import tsx test/bench/cost/request.ts
+ *     node test/bench/cost/request.ts
  */
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import type { Profiler } from "node:inspector";

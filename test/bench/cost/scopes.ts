@@ -2,7 +2,7 @@
  * Measures events and runs per CPU second on one thread, including the generation of plans and all checks. The warm-up,
  * in which V8 compiles, has a figure of its own. The time of the process includes V8's helper threads.
  *
- *     node --import tsx test/bench/cost/scopes.ts [raft|store|SCENARIO …]
+ *     node test/bench/cost/scopes.ts [raft|store|SCENARIO …]
  */
 import { parseArgs } from "node:util";
 import { loadSeeds } from "./bundled-seeds.ts";

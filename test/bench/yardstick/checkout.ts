@@ -69,7 +69,7 @@ export async function loadCheckout(root: string): Promise<Checkout> {
   const present = modules.filter((path) => existsSync(join(root, `${path}.ts`)));
   const loaded = await Promise.all(present.map((path) => import(join(root, "dist", `${path}.js`))));
   const product: Product = Object.assign({}, ...loaded);
-  product.setV8Flags(0, true);
+  product.setV8Flags();
   const occasions = collectOccasions(product);
   return (target) => simulatorOf(product, occasions, target);
 }

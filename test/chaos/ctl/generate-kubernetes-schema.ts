@@ -1,7 +1,7 @@
 /*
  * Writes chaos/ctl/kubernetes/gen/schema.ts: the numbers, JSON names and types of the fields of common kinds. Needs Go.
  *
- *     node --import tsx test/chaos/ctl/generate-kubernetes-schema.ts v0.34.1
+ *     node test/chaos/ctl/generate-kubernetes-schema.ts v0.34.1
  */
 import { execFileSync } from "node:child_process";
 import { readFileSync, writeFileSync } from "node:fs";

@@ -32,7 +32,7 @@ describe.skipIf(whyNoNamespaces !== undefined)(`with network namespaces ${whyNoN
     const [program = "", ...flags] = unshared();
     const script = new URL("namespaces/links-inside.ts", import.meta.url).pathname;
     try {
-      const ran = spawnSync(program, [...flags, process.execPath, "--import", "tsx", script, directory], {
+      const ran = spawnSync(program, [...flags, process.execPath, script, directory], {
         encoding: "utf8",
       });
       expect(ran.stderr).toBe("");

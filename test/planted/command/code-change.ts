@@ -78,7 +78,7 @@ const between = String.raw`(?:\s|//[^\n]*\n|/\*[^]*?\*/)*`;
 /** Matches the same tokens, whatever white space, comments and trailing commas stand between them. */
 function patternOf(code: string): RegExp {
   const parts = (code.match(tokens) ?? []).map((token) => {
-    const text = token.replace(/[.*+?^${}()|[\]\\/]/g, "\\$&");
+    const text = RegExp.escape(token);
     const isName = /^[\w$#]+$/.test(token);
     return isName ? `(?<![\\w$#])${text}(?![\\w$#])` : /^[)\]}]$/.test(token) ? `,?${between}${text}` : text;
   });

@@ -40,7 +40,7 @@ export async function run([text = ""]: readonly string[]): Promise<number> {
   const { mode } = order;
   const elapsed = stopwatch();
   const search = new GuidedSearch(order.search);
-  const pool = new Pool({ jobs: 1, mode, plannedRuns: 0, signal: new AbortController().signal });
+  const pool = new Pool({ jobs: 1, mode, signal: new AbortController().signal });
   let status: SearchStatus = { runs: 0, ...elapsed() };
   let printedMs = 0;
   for await (const { task, result, reached } of pool.run(search.batches())) {

@@ -27,7 +27,7 @@ function replicaOf(folder: string, port: number, peers: string) {
     kill,
     read,
     async start(skewMs = 0) {
-      const node = ["--import", "tsx", "--import", join(import.meta.dirname, "preload.mjs"), join(folder, "main.ts")];
+      const node = ["--import", join(import.meta.dirname, "preload.mjs"), join(folder, "main.ts")];
       const env = { SKEW_MS: String(skewMs), HOLD: directory };
       const args = [...node, "--port", String(port), "--dir", directory, "--peers", peers];
       const started = spawn(process.execPath, args, { env, stdio: ["ignore", "pipe", "ignore"] });

@@ -2,7 +2,7 @@
  * Searches each bug of the sync engine once, on one thread, until the first failure or the end of its CPU time. A
  * failure counts if its plan holds without the bug. It needs Linux.
  *
- *     npm run build && node --import tsx test/planted/sync-engine/score.ts [--cpu-s 60] [--bugs FOLDER] [NAME...]
+ *     npm run build && node test/planted/sync-engine/score.ts [--cpu-s 60] [--bugs FOLDER] [NAME...]
  */
 import { spawn } from "node:child_process";
 import { once } from "node:events";

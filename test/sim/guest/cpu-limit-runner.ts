@@ -1,7 +1,7 @@
 /*
  * Runs the named pieces of work under a limit, and prints how each has ended.
  *
- *   node --import tsx cpu-limit-runner.ts main|worker proc|no-proc NAME...
+ *   node cpu-limit-runner.ts main|worker proc|no-proc NAME...
  */
 import { spawnSync } from "node:child_process";
 import { writeSync } from "node:fs";
@@ -33,9 +33,7 @@ const pieces: Record<string, () => void> = {
 };
 
 if (thread === "worker" && isMainThread) {
-  const [tsx, own] = [import.meta.resolve("tsx/esm/api"), import.meta.url].map((url) => JSON.stringify(url));
-  const entry = `import { tsImport } from ${tsx}; await tsImport(${own}, ${own});`;
-  new Worker(new URL(`data:text/javascript,${encodeURIComponent(entry)}`), { workerData: given });
+  new Worker(import.meta.filename, { workerData: given });
 } else {
   const limit = new CpuLimit(proc === "proc");
   const next = (): void => {
@@ -48,11 +46,7 @@ if (thread === "worker" && isMainThread) {
     writeSync(1, "ends\n");
   };
   // As in a client's sandbox, Node cleans up after a tick that has thrown.
-  const reported = new Set<Error>();
   process.on("uncaughtException", (error) => {
-    // A worker of Node 20 reports each error twice.
-    if (reported.has(error)) return;
-    reported.add(error);
     writeSync(1, `${error instanceof TimeLimitError ? error.limit : error.message}\n`);
   });
   setImmediate(next);

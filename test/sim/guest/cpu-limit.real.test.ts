@@ -20,7 +20,7 @@ test.concurrent.for([
   ["main", "no-proc"],
   ["worker", "proc"],
 ])("only work that computes or blocks is stopped (%s thread, %s)", { timeout: 120_000 }, async (how, { expect }) => {
-  const words = ["--import", "tsx", runner, ...how, ...Object.keys(endings)];
+  const words = [runner, ...how, ...Object.keys(endings)];
   const lines = Object.entries(endings).map(([name, ending]) => `${name}: ${ending}\n`);
   expect(await promisify(execFile)(process.execPath, words)).toEqual({ stdout: lines.join(""), stderr: "" });
 });

@@ -9,7 +9,7 @@ import { nodePrograms } from "../script/lone.ts";
 
 test.for(nodePrograms)("a client and its server see the same of both ways through the fetch of %s", async (program) => {
   const runner = join(import.meta.dirname, "fetch-runner.ts");
-  const { stdout } = await promisify(execFile)(program, ["--import", "tsx", runner]);
+  const { stdout } = await promisify(execFile)(program, [runner]);
   const { node, short, isShort } = JSON.parse(stdout);
   expect(short).toEqual(node);
   expect(node.temporary[1], "the requests of a redirect").toHaveLength(2);

@@ -1,5 +1,5 @@
 import { readdirSync } from "node:fs";
-import { gzipSync } from "node:zlib";
+import { gzipSync, zstdCompressSync } from "node:zlib";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { imagesNamed } from "../../../sim/guest/images/choice.ts";
 import { processor } from "../../../sim/guest/native/processor/current.ts";
@@ -83,6 +83,7 @@ test("a damaged archive that no service needs gets a note", async () => {
 test.each<[string, Buffer | string]>([
   ["is cut off after 1000 bytes", good.subarray(0, 1000)],
   ["gzip data is cut off", gzipSync(good).subarray(0, 99)],
+  ["zstd data is cut off", zstdCompressSync(good).subarray(0, 99)],
   ["zstd window", Buffer.from("28b52ffd00a0".padEnd(40, "0"), "hex")],
   ["compressed with xz", Buffer.from("fd377a585a00", "hex")],
   ["its content has the wrong digest", changed(good, "right", "wrong")],

@@ -2,7 +2,7 @@
  * Runs the first plans of each store's search in two fresh processes, and compares their digests. The second process takes
  * the plans in the opposite order. If root starts this script, that process runs as an unprivileged user.
  *
- *   npm run build && node --import tsx test/sim/native/equal-digests.ts [--first 1] [--plans 30] [--until-ms 6000] TARGET…
+ *   npm run build && node test/sim/native/equal-digests.ts [--first 1] [--plans 30] [--until-ms 6000] TARGET…
  *
  * Keep the computer busy meanwhile: a real timer or a real race would then show.
  */

@@ -1,7 +1,7 @@
 /*
  * Runs Go's and CPython's own tests as native guests, and compares them with the same tests on Linux.
  *
- *   node --import tsx test/sim/native/outside-tests.ts FOLDER [SUITE…]
+ *   node test/sim/native/outside-tests.ts FOLDER [SUITE…]
  *
  * The folder keeps the compiled tests and the results on Linux. PYTHON names an interpreter that has its tests. On Linux
  * the tests run without privileges, and in namespaces of their own, so they reach no network and no other process.

@@ -88,7 +88,6 @@ async function runsOf(target: string, runsMax: number, { jobs = 1, remembers = f
   const pool = new Pool({
     jobs,
     mode: defaultMode,
-    plannedRuns: 0,
     areRunsLong: true,
     signal: new AbortController().signal,
   });

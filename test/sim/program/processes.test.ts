@@ -69,7 +69,7 @@ test.each(waits)("a process that is paused while it awaits %s continues after th
 test("a kill stops a process whose promise is resolved in the same moment", () =>
   run(async ({ spawn, sleep }) => {
     let steps = 0;
-    const { promise, resolve } = deferred();
+    const { promise, resolve } = Promise.withResolvers<void>();
     const worker = spawn("worker", () => promise.then(() => steps++));
     await sleep(1);
     resolve();
@@ -77,14 +77,6 @@ test("a kill stops a process whose promise is resolved in the same moment", () =
     await sleep(1);
     expect(steps).toBe(0);
   }));
-
-function deferred(): { readonly promise: Promise<void>; readonly resolve: () => void } {
-  let resolve = (): void => {};
-  const promise = new Promise<void>((settle) => {
-    resolve = settle;
-  });
-  return { promise, resolve };
-}
 
 test("a kill ends the watches and keep-alives of a process, and a restart runs it again", () =>
   run(async ({ connect, spawn, sleep }) => {

@@ -11,7 +11,7 @@ test.each([
   [2, [1, 2, 3, 4, 5, 6, 7, 8]],
 ])("at the end of its time, a pool of %i threads returns only the finished batches", async (jobs, expected) => {
   const signal = new AbortController().signal;
-  const pool = new Pool({ jobs, mode: defaultMode, plannedRuns: 0, signal, areRunsLong: true });
+  const pool = new Pool({ jobs, mode: defaultMode, signal, areRunsLong: true });
   onTestFinished(() => pool.close());
   const batches = Array.from({ length: 50 }, (_, seed) => [
     { scope: "store" as const, seed: seed + 1, variations: [], scenario: "store" },

@@ -7,7 +7,7 @@ const options: SearchOptions = { scopes: ["store"], firstSeed: 1, seedStep: 1, i
 
 test("a search has the same runs on any number of threads", async () => {
   const runsOn = async (jobs: number) => {
-    const pool = new Pool({ jobs, mode: defaultMode, plannedRuns: 0, signal: new AbortController().signal });
+    const pool = new Pool({ jobs, mode: defaultMode, signal: new AbortController().signal });
     const search = new GuidedSearch(options);
     const runs = [];
     for await (const { task, result } of pool.run(search.batches())) {

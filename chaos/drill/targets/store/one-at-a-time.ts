@@ -13,10 +13,8 @@ export function oneAtATime<Options, Open extends Pick<OpenTarget, "close">>(
   return async (options) => {
     if (!isNeeded()) return open(options);
     const previous = last;
-    let release = (): void => undefined;
-    last = new Promise((resolve) => {
-      release = resolve;
-    });
+    const { promise, resolve: release } = Promise.withResolvers<void>();
+    last = promise;
     await previous;
     try {
       const opened = await open(options);

@@ -1,7 +1,7 @@
 /*
  * Converts an encoded protobuf message to proto3 JSON text, piece by piece. The protobuf runtime builds the whole JSON
- * value in one step and, before Node 25, encodes bytes as base64 letter by letter: 3 MB of values would block the member
- * for a second. The text is the same. Source: proto3 JSON mapping, with the original field names as in etcd's gateway.
+ * value in one step, so a large answer would block the member. The text is the same.
+ * Source: proto3 JSON mapping, with the original field names as in etcd's gateway.
  */
 import { type DescField, type DescMessage, ScalarType } from "@bufbuild/protobuf";
 import type { Sliced } from "../../../../core/index.ts";

@@ -3,7 +3,6 @@
  */
 
 import uPlot from "uplot";
-import { groupBy } from "../../../explain/groups.ts";
 import { elementOf } from "../dom.ts";
 import { ticksOf, tickText } from "./axis.ts";
 import { type Colours, smallFont } from "./canvas.ts";
@@ -32,7 +31,7 @@ export class Charts {
   constructor(view: View) {
     this.#view = view;
     const accepted = view.data.clients.flatMap(({ operations }) => operations.filter(({ outcome }) => outcome === 0));
-    const kinds = groupBy(accepted, ({ kind }) => kind)
+    const kinds = [...Map.groupBy(accepted, ({ kind }) => kind)]
       .sort(([, a], [, b]) => b.length - a.length)
       .map(([kind]) => kind);
     this.#kinds = kinds.length > tones.length ? [...kinds.slice(0, tones.length - 1), otherKinds] : kinds;

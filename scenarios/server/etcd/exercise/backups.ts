@@ -54,8 +54,8 @@ export const backups: Exercise = function* (story) {
   expectEqual(
     "snapshot-damaged",
     `the hash of ${what}`,
-    hexOf(bytes.subarray(-hashBytes)),
-    hexOf(story.stage.cluster.sha256(file)),
+    bytes.subarray(-hashBytes).toHex(),
+    story.stage.cluster.sha256(file).toHex(),
   );
   const { problems, kvs, newest } = decoded("Snapshot", () => contentOf(file));
   expectEqual("snapshot-damaged", `the problems of ${what}`, problems, []);
@@ -64,8 +64,6 @@ export const backups: Exercise = function* (story) {
   const stored = yield* story.read((other) => other.call(KV.method.range, { ...allKeys, revision }));
   expectEqual("snapshot-differs", `the keys of ${what} at revision ${revision}`, kvs, stored.kvs.map(plainOf));
 };
-
-const hexOf = (bytes: Uint8Array): string => Array.from(bytes, (byte) => byte.toString(16).padStart(2, "0")).join("");
 
 /** In the bucket `key`, a key is a revision of 17 bytes, and a tombstone has one more. */
 function contentOf(file: Uint8Array) {

@@ -22,8 +22,6 @@ const foldersAboveMin = 4;
 const rootMarkers = [".git", "package.json", "go.mod", "Cargo.toml", "pyproject.toml", "pom.xml"];
 /** A path in these folders has its own meaning in guests, also if a store file lies there. */
 const systemFolder = /^\/(?:tmp|var|var\/tmp|run|dev|dev\/shm|data|usr|usr\/local|etc|opt)?$/;
-const escaped = (text: string): string => text.replace(/[^\w/]/g, "\\$&");
-
 /** The folders around one store file. */
 export class Project {
   /** The real path of the store file's folder. */
@@ -46,7 +44,9 @@ export class Project {
     const above = ancestorsOf(folder);
     this.root = rootAmong(above) ?? folder;
     this.folders = upwards(`${"/_".repeat(Math.max(foldersAboveMin, above.indexOf(this.root)))}/project`, folder);
-    const starts = this.folders.flatMap(({ realPath }) => (isBelow(realPath, this.root) ? escaped(realPath) : []));
+    const starts = this.folders.flatMap(({ realPath }) =>
+      isBelow(realPath, this.root) ? RegExp.escape(realPath) : [],
+    );
     const [before, after] = [String.raw`(?<=^|[^\w./~}-]|file://|(?:^|\s)-[A-Za-z])`, String.raw`(?=$|[/\s:;,"'<)])`];
     this.#pathInText = new RegExp(`${before}(?:${starts.join("|")})(?:/\\.\\.)*${after}`, "g");
   }

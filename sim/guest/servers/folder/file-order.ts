@@ -5,7 +5,6 @@
 
 import { lstatSync, readdirSync } from "node:fs";
 import { join, relative, resolve } from "node:path";
-import { groupMap } from "../../../../scenarios/grouping.ts";
 import type { PlannedCommands } from "../../../../scenarios/plan/folder-plan.ts";
 import { type CheckoutTimes, checkoutSeconds, unlessRefused } from "../../native/files/host-files.ts";
 import { isInstalled, Project } from "../../native/files/project.ts";
@@ -35,7 +34,7 @@ export function fileOrderAround(folder: string, { visitedMax, recordedMax } = us
   found.sort((a, b) => a.modifiedMs - b.modifiedMs);
   const oldMs = (found.at(-recordedMax - 1) ?? found[0])?.modifiedMs ?? 0;
   const newer = found.filter(({ modifiedMs }) => modifiedMs > oldMs);
-  return [...groupMap(newer, (it) => it.modifiedMs).values()].map((group) =>
+  return [...Map.groupBy(newer, (it) => it.modifiedMs).values()].map((group) =>
     group.map(({ path }) => relative(folder, path)),
   );
 }

@@ -10,7 +10,6 @@ import { type PageChunk, pagesPerChunk } from "../../../../scenarios/disk/page-t
 import { pageBytes } from "../../../../scenarios/disk/pages.ts";
 import type { ContentImage, NodeImage, TreeImage } from "../../../../scenarios/disk/tree-image.ts";
 import type { Footprint, MachineState } from "../../../../scenarios/folder/search/points.ts";
-import { groupMap } from "../../../../scenarios/grouping.ts";
 
 const hashOf = (data: string | Uint8Array): string => createHash("sha256").update(data).digest("base64");
 
@@ -69,8 +68,8 @@ export const hashedState = (state: Omit<MachineState, "hash">): MachineState => 
 export function viewsOf({ disk, notes, memory }: MachineState): (footprint: Footprint) => string {
   const nodes = new Map(disk.map((node) => [node.path, node]));
   const paths = disk.map(({ path }) => path);
-  const listings = groupMap(paths, (path) => path.slice(0, path.lastIndexOf("/")));
-  const links = groupMap(disk, ({ inode }) => inode);
+  const listings = Map.groupBy(paths, (path) => path.slice(0, path.lastIndexOf("/")));
+  const links = Map.groupBy(disk, ({ inode }) => inode);
   const identityAt = (path: string) => {
     const node = nodes.get(path);
     return node && [path, node.inode, attributesOf(node)];

@@ -8,7 +8,6 @@ import { ImageBase } from "../../../../scenarios/disk/image-base.ts";
 import type { Point } from "../../../../scenarios/folder/run/port.ts";
 import { firstStates } from "../../../../scenarios/folder/search/attempts.ts";
 import type { Foreseen, Foresight, Inquiry, MachineState, Survey } from "../../../../scenarios/folder/search/points.ts";
-import { groupMap } from "../../../../scenarios/grouping.ts";
 import { losesNothing } from "../../../../scenarios/plan/crash-state.ts";
 import type { PointFault } from "../../../../scenarios/plan/folder-plan.ts";
 import { BuildError } from "../../compile/go/build-error.ts";
@@ -39,7 +38,7 @@ export class Surveyor {
   constructor(run: Surveyed) {
     this.#run = run;
     this.#base = new ImageBase(run.base?.disk ?? []);
-    this.#open = groupMap(run.foresees?.crashes.entries() ?? [], ([, { fault }]) => fault.point);
+    this.#open = Map.groupBy(run.foresees?.crashes.entries() ?? [], ([, { fault }]) => fault.point);
   }
 
   get answers(): Answers {

@@ -45,10 +45,7 @@ export function shortFetch(nodeFetch: typeof fetch, poolOf: () => Dispatcher | u
     // The caller may change its options meanwhile.
     const options = { ...init, headers: Object.assign({}, init.headers) };
     const { signal = null } = options;
-    let settle = (): void => undefined;
-    const settled = new Promise<void>((resolve) => {
-      settle = resolve;
-    });
+    const { promise: settled, resolve: settle } = Promise.withResolvers<void>();
     const exchange = new Exchange(pool, request, settle);
     const stopListening = listen(signal, () => {
       exchange.abort(signal?.reason);

@@ -6,7 +6,6 @@ import type { MemberRecord } from "../../../../../core/index.ts";
 import { counted } from "../../../../../core/text.ts";
 import { type Violation, violationBy } from "../../../../../scenarios/check/verdict.ts";
 import type { Untested } from "../../../../../scenarios/findings/untested.ts";
-import { groupMap } from "../../../../../scenarios/grouping.ts";
 import { nodeOf } from "./addresses.ts";
 import {
   type End,
@@ -96,7 +95,7 @@ function splitOf(survey: Survey): Violation | undefined {
         .map(({ memberId }) => `${memberId}`)
         .sort(),
     ].join();
-  const parts = [...groupMap(servingIn(survey), keyOf).values()].map((places) => {
+  const parts = [...Map.groupBy(servingIn(survey), keyOf).values()].map((places) => {
     const [{ answer }] = places;
     return `${namesOf(places)} in ${answer.clusterId.toString(16)} with ${counted(votersOf(answer.members).length, "voter")}`;
   });

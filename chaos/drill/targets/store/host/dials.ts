@@ -1,5 +1,5 @@
 /*
- * Records the connections that this process opens. Node 20 has no diagnostics channel for `Socket.connect`.
+ * Records the connections that this process opens. Node's diagnostics channel does not give their addresses.
  */
 
 import { Socket } from "node:net";

@@ -11,7 +11,6 @@ import { FileTree } from "../../../../../scenarios/disk/file-tree.ts";
 import type { LowerEntry } from "../../../../../scenarios/disk/lower-node.ts";
 import type { CopySettings } from "../../../../../scenarios/folder/copy/copy.ts";
 import type { TestFolder } from "../../../../../scenarios/folder/folder.ts";
-import { groupMap } from "../../../../../scenarios/grouping.ts";
 import type { PlannedCommands } from "../../../../../scenarios/plan/folder-plan.ts";
 import { newestMachine } from "../../../../../scenarios/plan/machine-version.ts";
 import type { Machine } from "../../../machine/machine.ts";
@@ -146,7 +145,7 @@ export class RealFiles implements CopySource {
           return stats?.isFile() && stats.nlink > 1 ? { path, identity: identityOf(stats) } : [];
         return name !== ".git" && this.scope.isData(path) && !isOutput(path) ? linkedBelow(path) : [];
       });
-    this.#hardLinks ??= groupMap(linkedBelow(this.scope.project), (it) => it.identity);
+    this.#hardLinks ??= Map.groupBy(linkedBelow(this.scope.project), (it) => it.identity);
     const paths = this.#hardLinks.get(identity)?.map((it) => it.path);
     return paths?.includes(path) ? paths : undefined;
   }
