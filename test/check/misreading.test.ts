@@ -207,6 +207,7 @@ describe("a damaged line of a log", () => {
   test.each([
     ...["1 ok :read 2", "1 :okay :read 2", "1:ok :read 2", "1 OK read 2", "1 :ok", "INFO jepsen.util - 1 ok read 2"],
     ...["1, :ok, :read, 2", "[1 :ok :read 2]", ":ok :read 2"],
+    ...["1 :OK :read 2", "1 Ok read 2", "1 OK READ 2", "1 okay :read 2", "INFO jepsen.util - 1 OK read 2"],
   ])("%j may be the answer of an open call, so the history is unknown", (line) =>
     expect(checkLines(line)).toMatchObject({
       verdict: "unknown",
@@ -217,7 +218,13 @@ describe("a damaged line of a log", () => {
   test("is no doubt if the call gets its answer, or if the line has no part of an event", () => {
     expect(checkLines("1 :ok", "1 :ok :read 1").verdict).toBe("holds");
     expect(checkLines("2 nodes are down", "12:00:01,001 INFO worker 1 is waiting").verdict).toBe("holds");
+    expect(checkLines("n1 :stopping", "INFO db - n1 ok", "worker 1 invoke timed out").verdict).toBe("holds");
   });
+
+  test.each(["0 :invok :write 2", "0 :INVOKE :write 2", "0 invoke write 2"])(
+    "%j is refused, because a read of its value would be a violation",
+    (line) => expect(() => checkLines(line, "1 :ok :read 2")).toThrow("line 6"),
+  );
 
   test("does not hide a violation, and a damaged call is refused", () => {
     expect(checkLines("1 ok :read 1", "2 :invoke :read nil", "2 :ok :read nil").verdict).toBe("violated");

@@ -166,10 +166,10 @@ export class EdnEvents implements RecordReader {
 
 /** The process can follow a date and the name of the logger. The value can be followed by an error, or be one. */
 const eventLine = /(?:^|[ \t\uFEFF])(\d+|:[\w-]+)[ \t]+:(invoke|ok|fail|info)[ \t]+(:[^\s]+)/;
-/** The type of an event, or a process before a keyword or before a type that lacks its colon. */
+/** The type of an event, or a process before a keyword, a type without its colon, or a word and a keyword. */
 const partOfEvent =
-  /:(?:invoke|ok|fail|info)(?![\w-])|(?:^|[\s[(])\d+[\s,]*:[a-z]|\d[\s,]+(?:ok|fail|info)\b|^\s*\d+[\s,]+(?:OK|FAIL|INFO)\s+:?[a-z]/;
-const damagedCall = /(?:^|[\s[(])\d+(?:[\s,]*:invoke(?![\w-])|[\s,]+invoke[\s,]*:)/;
+  /:(?:invoke|ok|fail|info)(?![\w-])|(?:^|[\s[(])\d+(?:[\s,]*:[a-z]|[\s,]+(?:(?:ok|fail|info)\b|[a-z]+[\s,]+:[a-z]))/i;
+const damagedCall = /(?:^|[\s[(])\d+(?:[\s,]*:invo[a-z]*(?![\w-])|[\s,]+invoke[\s,]*:)|^\s*\d+[\s,]+invoke\b/i;
 /** No longer value begins with one that ends like this. */
 const endOfValue = /(?:[\s\])}"]|\snil)$/;
 /** Jepsen logs this at the start of each test. */
