@@ -8,7 +8,7 @@ import { type BuildObserver, build, requireUnchanged, type Workshop } from "./bu
 import { type CachedProgram, hashOf, isCachedAs } from "./cache.ts";
 import { copyLinkedFiles, copyMainPackage, localModulesOf, refuseEditedVendor, takeLinuxFiles } from "./checkout.ts";
 import { failedAs, GoFailure } from "./go/go-failure.ts";
-import { oldestGo } from "./go/go-releases.ts";
+import { newestGo } from "./go/go-releases.ts";
 import type { Toolchain } from "./go/toolchain.ts";
 import { etcdOverlay, overlayFolder, overlayHash } from "./overlay.ts";
 import { debugSettingsOf, type EtcdSource, etcdSourceOf, serverModule } from "./sources/etcd-source.ts";
@@ -22,21 +22,21 @@ export function buildEtcd(source: EtcdSource, observer: BuildObserver): Promise<
     family: familyOf(source),
     note: `compiling etcd@${source.name} for the simulator`,
   };
-  return build({ ...names, asked: [], compile: (workshop) => compile(source, workshop, observer) }, observer);
+  return build({ ...names, asked: [newestGo], compile: (workshop) => compile(source, workshop, observer) }, observer);
 }
 
 /** False if the build with this hash was made from other code. */
 export const isSourceOf = (source: EtcdSource, hash: string): boolean => isCachedAs(keyOf(source), hash);
 
 const keyOf = (source: EtcdSource): string =>
-  `${familyOf(source)}-${hashOf(`go${oldestGo} ${overlayHash()} ${source.fingerprint}`)}`;
+  `${familyOf(source)}-${hashOf(`go${newestGo} ${overlayHash()} ${source.fingerprint}`)}`;
 
 /** The same source without any replaced file, for drills. @throws BuildError */
 export function buildNativeEtcd(source: EtcdSource, observer: BuildObserver): Promise<CachedProgram> {
-  const key = `${familyOf(source)}-${hashOf(`go${oldestGo} ${platform} ${arch} ${source.fingerprint}`)}`;
+  const key = `${familyOf(source)}-${hashOf(`go${newestGo} ${platform} ${arch} ${source.fingerprint}`)}`;
   const names = { key, family: familyOf(source), note: `compiling etcd@${source.name} for real processes` };
   return build(
-    { ...names, asked: [], isNative: true, compile: (workshop) => compileNative(source, workshop) },
+    { ...names, asked: [newestGo], isNative: true, compile: (workshop) => compileNative(source, workshop) },
     observer,
   );
 }

@@ -1,12 +1,12 @@
 /*
  * The releases of Go with which the simulator compiles. The overlay depends on Go's internals, and a seed gives the same
  * run only with the same compiler. So a build takes the oldest release that its module allows, and a new release here
- * changes no earlier build. Source: "Go Toolchains", section "Go versions".
+ * changes no earlier build of it. Source: "Go Toolchains", section "Go versions".
  */
 
-/** etcd, and each module that allows it, is compiled with this release. */
+/** Each module that allows it is compiled with this release. */
 export const oldestGo = "1.26.8";
-/** A new release must pass the tests of `test/sim/guest/releases.long.test.ts`. */
+/** etcd is compiled with it. A new release must pass `test/sim/guest/releases.long.test.ts` and `test/real-bugs/`. */
 export const newestGo = "1.27.5";
 /** The oldest comes first. */
 export const goReleases: readonly string[] = [oldestGo, newestGo];
