@@ -20,6 +20,7 @@ import { isStalePanic, stalePanicText } from "./unpromised.ts";
 const servesWithinMs = 30_000;
 const answerMs = 1_000;
 const pollMs = 50;
+const restartsMax = 5;
 
 export class GuardedRestore {
   /** The run has had only one restore, and no other fault from its beginning until the member has started. */
@@ -69,19 +70,30 @@ export class GuardedRestore {
     if (this.#restored === name && !isFirst) [this.#restored, this.isGuarded] = [undefined, false];
     await processes.startMember(name);
     if (!isFirst) return [];
-    const hasPanicked =
-      !(await this.#serves(name)) && processes.stateOf(name) === "down" && isStalePanic(processes.lastLog(name));
-    const leader = hasPanicked ? await this.#moveLeadership(name) : undefined;
-    this.#restored = undefined;
-    if (!hasPanicked) return [];
+    if (!(await this.#panics(name))) {
+      this.#restored = undefined;
+      return [];
+    }
+    const leader = await this.#moveLeadership(name);
     const help =
       leader === undefined ? "the leadership could not be moved" : `the drill moved the leadership to ${leader}`;
     const text = `${name} crashed on its old data, ${help}, and it was started again`;
     const reason = `${text}; that crash is ${stalePanicText}`;
     this.untested.push({ kind: "fault", name: "restoreDisk", reason, isLasting: true, isWarning: true });
-    await processes.startMember(name);
-    await this.#serves(name);
+    // The former leader may still have heartbeats in its queue, and each repeats the panic. Only the last start has no excuse.
+    for (let left = leader === undefined ? 1 : restartsMax; left > 0; left--) {
+      if (left === 1) this.#restored = undefined;
+      await processes.startMember(name);
+      if (!(await this.#panics(name))) break;
+    }
+    this.#restored = undefined;
     return [text];
+  }
+
+  /** Waits until the member serves or has ended. */
+  async #panics(name: string): Promise<boolean> {
+    const { processes } = this.#context;
+    return !(await this.#serves(name)) && processes.stateOf(name) === "down" && isStalePanic(processes.lastLog(name));
   }
 
   get #faults(): FaultEvent[] {
