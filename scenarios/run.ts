@@ -65,6 +65,8 @@ export interface RunResult<Kind = Plan> {
   readonly known?: string;
   /** The schedules that a kept plan has had, with its own. A failed run is the last of them. Absent: only its own. */
   readonly schedules?: number;
+  /** A kept plan shows no failure, but it was recorded on the simulated machine with this label, not on the present one. */
+  readonly recordedOnMachine?: number;
   /** For a program's run that no seed generates: "calm run", or for example "situation members-down". */
   readonly origin?: string;
   /** A guided search has changed the plan of the seed. */

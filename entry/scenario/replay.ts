@@ -19,7 +19,8 @@ export async function replayPlan(path: string, options: ReplayOptions): Promise<
   const { run, ...kept } = await runReplayCommand([...flags, "--", path], signal);
   // An undecided replay has no other seed that stands in for it, and the command says what to do.
   const failure = passes(run) ? undefined : kept.printed;
-  return { ...resultOf(run, kept), failure, plan: path, schedules: run.schedules ?? 1 };
+  const { schedules = 1, recordedOnMachine } = run;
+  return { ...resultOf(run, kept), failure, plan: path, schedules, ...(recordedOnMachine && { recordedOnMachine }) };
 }
 
 /** See the export of this name in sim.ts. */

@@ -61,4 +61,6 @@ export interface ReplayedRun extends ScenarioRun {
   readonly plan: string;
   /** The number of schedules that have run. It is 1 if the plan fails at once, or repeats its recorded run exactly. */
   readonly schedules: number;
+  /** Set if the plan shows no failure, but was recorded on another simulated machine. It may then miss its bug. */
+  readonly recordedOnMachine?: number;
 }

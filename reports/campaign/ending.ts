@@ -26,7 +26,7 @@ import { explanationOf, shortened } from "../explain/explanation.ts";
 import { linesOfHeld } from "../explain/held-text.ts";
 import { linesOfImpacts } from "../explain/impact-table.ts";
 import { repeatLine } from "../explain/repeat-line.ts";
-import { linesOfRun, linesOfTested, schedulesText } from "../explain/run-text.ts";
+import { linesOfRun, linesOfTested, otherMachineText, schedulesText } from "../explain/run-text.ts";
 import { details, firstNames, indented, type Line, linesOfScreen, row } from "../explain/screen.ts";
 import { linesOfGaps, untoldOf } from "../explain/untested-text.ts";
 import { linesOfProblems } from "../explain/verdict.ts";
@@ -90,6 +90,9 @@ export function linesOfEnding(campaign: JudgedCampaign, ending: Ending): Line[] 
       ...linesOfCaught(campaign),
       ...summaries.flatMap((run) =>
         row("tried", run.known !== undefined && run.schedules !== undefined && `${run.known}: ${schedulesText(run)}`),
+      ),
+      ...summaries.flatMap((run) =>
+        row("note", run.recordedOnMachine !== undefined && `${run.known}: ${otherMachineText(run)}`),
       ),
       ...linesOfDoubts(judgement),
       ...notes,

@@ -7,7 +7,7 @@ import { storeWorkloads } from "../../scenarios/workload/index.ts";
 
 const rulesByHarm: { readonly [harm: string]: string } = {
   "a test command fails": "command-failed",
-  "a test command does not end": "command-hangs command-floods",
+  "a test command does not end": "command-hangs",
   "a file is damaged": "file-damaged",
   "a command hides its failure": "false-success",
   "a service does not stay up": "service-keeps-ending service-stays-down",

@@ -7,6 +7,7 @@ import { accountOfRun } from "../../scenarios/findings/account.ts";
 import { testedTooLittle } from "../../scenarios/findings/judgement.ts";
 import { hasOnlyDoubts } from "../../scenarios/findings/run-verdict.ts";
 import { testedByAll, testedText } from "../../scenarios/history/tested.ts";
+import { presentMachine } from "../../scenarios/plan/machine-label.ts";
 import { amountText } from "../html.ts";
 import { linesOfAccount } from "./account-text.ts";
 import { shownChecksOf } from "./check-names.ts";
@@ -56,6 +57,7 @@ export function linesOfRun(
       ),
       ...row("known", verdict === "holds" && run.known),
       ...row("tried", schedulesText(run)),
+      ...row("note", otherMachineText(run)),
       ...row("expected", expectationText(run)),
       ...row("digest", run.digest && `${run.digest}${run.shrinking ? " (before shrinking)" : ""}`),
       ...linesOfDoubts(run),
@@ -72,6 +74,12 @@ export function schedulesText(run: Pick<ExplainableRun, "schedules" | "verdict" 
   if (schedules === undefined) return undefined;
   const result = passes(run) || testedTooLittle(run) ? "none of them fails" : "the last one fails";
   return `${amountText(schedules, "schedule")} of the plan, and ${result}`;
+}
+
+/** Undefined unless a plan of another simulated machine shows no failure. */
+export function otherMachineText({ recordedOnMachine }: Pick<ExplainableRun, "recordedOnMachine">): string | undefined {
+  if (recordedOnMachine === undefined) return undefined;
+  return `the plan was recorded on simulated machine ${recordedOnMachine}, and this is machine ${presentMachine}, so it may miss a bug that is still there; confirm a fix with a new search`;
 }
 
 /** One line for each program that these runs tested. For a folder, it adds only a hash to the line `world`. */

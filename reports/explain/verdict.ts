@@ -92,6 +92,7 @@ export function jsonOfRun(
     ...(run.blocked ? { blocked: run.blocked } : {}),
     ...(run.known === undefined ? {} : { known: run.known }),
     ...(run.schedules === undefined ? {} : { schedules: run.schedules }),
+    ...(run.recordedOnMachine === undefined ? {} : { recordedOnMachine: run.recordedOnMachine }),
     ...(run.causes && {
       causes: run.causes.map(({ cause, known, follows, mechanism }) => ({
         cause,

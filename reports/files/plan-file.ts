@@ -5,6 +5,7 @@
 import { existsSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { type AnyPlan, isStepPlan, parseAnyPlan } from "../../scenarios/plan/any-plan.ts";
+import { presentMachine } from "../../scenarios/plan/machine-label.ts";
 import type { Plan, RecordedRun } from "../../scenarios/plan/plan.ts";
 import { upgradedExcept } from "../../scenarios/plan/upgrade-names.ts";
 import { programScenario } from "../../scenarios/program/program-cluster.ts";
@@ -22,6 +23,8 @@ export interface PlanFile {
   readonly tool: string | undefined;
   /** The release of Node that made its run, if it says so. */
   readonly node: string | undefined;
+  /** The label of the simulated machine on which it was recorded, if that is not the present one. */
+  readonly otherMachine?: number;
 }
 
 /**
@@ -40,7 +43,7 @@ export function readPlanFile(path: string, option = ""): PlanFile {
       `${option}${file} is a run of simulate() or faultline run, and needs its program; use the command in its report.html`,
     );
   }
-  const { tool, node } = reading;
+  const { tool, node, machine = presentMachine } = reading;
   if (isStepPlan(reading.plan)) return { plan: reading.plan, file, recorded: {}, tool, node };
   const { digest, projectFiles, ...plan } = reading.plan;
   const recorded = { ...(digest && { digest }), ...(projectFiles && { projectFiles }) };
@@ -53,6 +56,7 @@ export function readPlanFile(path: string, option = ""): PlanFile {
     recorded,
     tool,
     node,
+    ...(machine !== presentMachine && { otherMachine: machine }),
   };
 }
 

@@ -29,7 +29,7 @@ const mixtures = 16;
 
 type Candidate = readonly [CrashClass, Fates];
 
-/** Returns at most `max` states, the most telling first. The tree stays as it is. It needs the machine's version 4. */
+/** Returns at most `max` states, the most telling first. The tree stays as it is. */
 export function crashStatesOf(tree: FileTree, max: number): CrashStates {
   const pieces = piecesOf(tree.unsynced);
   if (pieces.entries.length === 0 && pieces.files.size === 0) return { states: [], extent: "all" };

@@ -1,5 +1,5 @@
 /*
- * One power loss from the machine's version 4 on: chooses the fates of the pieces, and reports what each file loses.
+ * One power loss: chooses the fates of the pieces, and reports what each file loses.
  */
 
 import { assert } from "../../core/index.ts";

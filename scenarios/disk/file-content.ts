@@ -2,39 +2,31 @@
  * The bytes of one file, as the page cache shows them. Each change also begins its way to the disk.
  */
 
-import { assert } from "../../core/index.ts";
 import { type Extents, type Range, wholeFile } from "./extents.ts";
 import { emptyPage, type LayoutChange, Pages, pageBytes, pageStartOf, pagesAround, pagesWithin } from "./pages.ts";
-import type { FileLoss } from "./power-loss.ts";
-import type { EndSync, Outage, WriteBack } from "./write-back.ts";
-import { type Journal, PageWriteBack } from "./write-back.ts";
+import type { EndSync, Journal, PageWriteBack } from "./write-back.ts";
 
 /** It knows nothing of free space: `FileTree` checks and counts that. */
 export class FileContent {
   /** The smallest size to which it was truncated since `restore`. No later byte stems from the restored pages. */
   truncatedTo = Infinity;
   #cached = new Pages();
-  readonly #writeBack: WriteBack;
+  readonly #writeBack: PageWriteBack;
 
-  constructor(writeBack: WriteBack) {
+  constructor(writeBack: PageWriteBack) {
     this.#writeBack = writeBack;
   }
 
   /** Also copies what is on its way to the disk. @param journal that of the copy's tree */
   copy(journal: Journal): FileContent {
-    const copy = new FileContent(this.#paged.copy(journal));
+    const copy = new FileContent(this.#writeBack.copy(journal));
     copy.#cached = new Pages(this.#cached);
     return copy;
   }
 
-  get #paged(): PageWriteBack {
-    assert(this.#writeBack instanceof PageWriteBack, "the machine has at least version 3");
-    return this.#writeBack;
-  }
-
   /** What the disk holds, and what is on its way. */
   get pending(): Readonly<Pick<PageWriteBack, "durable" | "unsynced" | "dropped" | "isClean">> {
-    return this.#paged;
+    return this.#writeBack;
   }
 
   /** What the cache shows now. It copies no bytes. */
@@ -44,14 +36,14 @@ export class FileContent {
 
   /** Both the cache and the disk get these pages. It copies no bytes. */
   restore(pages: Pages): void {
-    this.#paged.restore(pages);
+    this.#writeBack.restore(pages);
     this.truncatedTo = Infinity;
     this.#cached = new Pages(pages);
   }
 
   /** See `PageWriteBack.allocateBlocks`. */
   allocateBlocks(): void {
-    this.#paged.allocateBlocks(this.#cached);
+    this.#writeBack.allocateBlocks(this.#cached);
   }
 
   get size(): number {
@@ -71,11 +63,6 @@ export class FileContent {
   /** The number of syncs that have failed and dropped pages. */
   get failures(): number {
     return this.#writeBack.failures;
-  }
-
-  /** The times of the unsynced calls of `changeLayout`. */
-  get layoutTimes(): readonly number[] {
-    return this.#writeBack.layoutTimes;
   }
 
   /** Returns the number of bytes read, which is smaller at the end of the file. */
@@ -135,7 +122,7 @@ export class FileContent {
 
   /** The page that begins at this offset reaches the disk now, before older changes. */
   writeBack(offset: number): void {
-    this.#writeBack.storePage(offset, this.#cached);
+    this.#writeBack.storePage(offset);
   }
 
   /** The clean pages within that range leave the cache. Those of a failed sync then show their older bytes. */
@@ -187,12 +174,5 @@ export class FileContent {
    */
   beginSync(range?: Range): EndSync {
     return this.#writeBack.beginSync(range && pagesAround(range));
-  }
-
-  /** Before version 4 of the machine. Afterwards the file shows what the disk holds. */
-  losePower(outage: Outage): FileLoss {
-    const loss = this.#writeBack.losePower(outage, this.#cached);
-    this.#cached = new Pages(this.#writeBack.durable);
-    return loss;
   }
 }

@@ -7,10 +7,9 @@
 import { assert } from "../../core/index.ts";
 import type { CrashState } from "../plan/crash-state.ts";
 import type { FileSystemKind, LossKind } from "../plan/hazards.ts";
-import { type MachineVersion, newestMachine } from "../plan/machine-version.ts";
 import type { Allocation } from "./allocation.ts";
 import { allocate, isPossible } from "./allocation.ts";
-import { type Crash, crashOf } from "./crash.ts";
+import { crashOf } from "./crash.ts";
 import type { Range } from "./extents.ts";
 import { FileContent } from "./file-content.ts";
 import type { LowerEntry } from "./lower-node.ts";
@@ -24,19 +23,11 @@ import type {
   SymlinkNode,
   TreeNode,
 } from "./nodes.ts";
-import { OrderedWriteBack } from "./ordered-write-back.ts";
 import { lowerBytesOf, Overlay, untouchedNamesOf } from "./overlay.ts";
 import { Pages } from "./pages.ts";
 import type { UnsyncedDisk } from "./pieces.ts";
-import {
-  type EntryChange,
-  type FileLoss,
-  type LossRandom,
-  type PowerLoss,
-  someCut,
-  someLossKind,
-} from "./power-loss.ts";
-import { type SpaceRules, spaceByBlocks, spaceBySize } from "./space.ts";
+import type { EntryChange, FileLoss, LossRandom, PowerLoss } from "./power-loss.ts";
+import { directoryBytes, fittingEnd } from "./space.ts";
 import { type EndSync, type Journal, PageWriteBack } from "./write-back.ts";
 
 export type { DirectoryNode, FileNode, Place, SymlinkNode, TreeNode };
@@ -54,10 +45,6 @@ export interface FileHandle {
 
 export interface TreeOptions {
   readonly kind: FileSystemKind;
-  /** Absent: the newest. */
-  readonly version?: MachineVersion | undefined;
-  /** Before version 3, a file takes the space for its size in such units. Absent: 1. */
-  readonly blockBytes?: number | undefined;
   /** The wall clock, for the times of files. */
   readonly nowMs: () => number;
   /** Returns numbers that are unique among all trees of a mount. */
@@ -86,19 +73,14 @@ export class FileTree {
   readonly #options: TreeOptions;
   /** Oldest first. */
   #unsyncedNames: NameChange[] = [];
-  readonly #journal: Journal;
-  /** The time at which each node was created, or has last got another size or a new block. Before version 4, also a name. */
+  readonly #journal: Journal = { now: 0, committed: 0 };
+  /** The time at which each node was created, or has last got another size or a new block. */
   readonly #journaled = new WeakMap<TreeNode, number>();
   /** The time of the last change of any kind to each node. */
   readonly #changed = new WeakMap<TreeNode, number>();
   /** The files that were truncated to nothing, and not closed since. */
   readonly #emptied = new WeakSet<FileNode>();
   readonly #discarded: FileNode[] = [];
-  /** The machine has version 1 or 2. */
-  readonly #isOrdered: boolean;
-  /** The machine has at least version 4, whose ext4 does what the kernel does, and not what its manual promises. */
-  readonly #followsKernel: boolean;
-  readonly #space: SpaceRules;
   #overlay: Overlay | undefined;
   /** Infinite unless the disk was filled. */
   freeBytes = Number.POSITIVE_INFINITY;
@@ -109,16 +91,11 @@ export class FileTree {
 
   constructor(options: TreeOptions) {
     this.#options = options;
-    this.#isOrdered = (options.version ?? newestMachine) < 3;
-    this.#followsKernel = (options.version ?? newestMachine) >= 4;
-    this.#journal = { now: 0, committed: 0, takesEarlySizes: this.#followsKernel };
-    this.#space = this.#isOrdered ? spaceBySize(options.blockBytes ?? 1) : spaceByBlocks;
     this.root = this.newDirectory(0o700);
   }
 
   /** Shows these files wherever the root has none of its own. */
   layOver(lower: LowerEntry): void {
-    assert(this.#followsKernel, "only a machine from version 4 on has lower files");
     this.#overlay = new Overlay(this.root, lower, () => this.#newContent());
   }
 
@@ -175,9 +152,7 @@ export class FileTree {
   }
 
   #newContent(): FileContent {
-    return new FileContent(
-      this.#isOrdered ? new OrderedWriteBack() : new PageWriteBack(this.#options.kind, this.#journal),
-    );
+    return new FileContent(new PageWriteBack(this.#journal));
   }
 
   newDirectory(permissions: number): DirectoryNode {
@@ -204,7 +179,6 @@ export class FileTree {
     this.#adopt(node);
     const before = attributesOf(node);
     Object.assign(node, attributes);
-    if (!this.#followsKernel) return;
     if (attributeNames.some((name) => before[name] !== node[name]))
       this.#changeNames({ names: [], attributes: { node, before } });
     this.#changed.set(node, ++this.#journal.now);
@@ -214,8 +188,8 @@ export class FileTree {
   add(place: Place, node: TreeNode): TreeError | undefined {
     if (this.childOf(place) !== undefined) return "EEXIST";
     if (node.type === "directory") {
-      if (this.#space.directoryBytes > this.freeBytes) return "ENOSPC";
-      this.freeBytes -= this.#space.directoryBytes;
+      if (directoryBytes > this.freeBytes) return "ENOSPC";
+      this.freeBytes -= directoryBytes;
     }
     if (node.links === 0 && !(node.type === "file" && node.handles > 0)) this.heldBytes += nodeBytes;
     this.#changeNames({ names: [{ ...place, node }] });
@@ -239,9 +213,8 @@ export class FileTree {
     if (replaced?.type === "directory" && node.type !== "directory") return "EISDIR";
     if (replaced !== undefined && replaced.type !== "directory" && node.type === "directory") return "ENOTDIR";
     if (replaced?.type === "directory" && hasNames(replaced)) return "ENOTEMPTY";
-    const takesContent = node.type === "file" && replaced !== undefined;
-    const syncContent = takesContent ? this.#beginWriteBack(node) : undefined;
-    this.#changeNames({ names: [from, { ...to, node }], syncContent });
+    if (node.type === "file" && replaced !== undefined) this.#beginWriteBack(node);
+    this.#changeNames({ names: [from, { ...to, node }] });
     return undefined;
   }
 
@@ -272,7 +245,7 @@ export class FileTree {
         this.#freeIfUnused(old);
       }
       if (node !== undefined) {
-        if (!this.#followsKernel || node.place === undefined) this.#journaled.set(node, change.time);
+        if (node.place === undefined) this.#journaled.set(node, change.time);
         this.#changed.set(node, change.time);
         node.place = { directory, name };
       }
@@ -284,7 +257,6 @@ export class FileTree {
 
   /** A file keeps its space while it is open. Source for the errors: fsync(2), since Linux 4.13. */
   open(file: FileNode): FileHandle {
-    if (this.#isOrdered) return { takeError: () => undefined, close: () => undefined };
     let knownFailures = file.reportedFailures;
     const release = this.hold(file);
     return {
@@ -297,16 +269,13 @@ export class FileTree {
       close: (isSilent) => {
         release();
         // This is the second case of `auto_da_alloc`.
-        const isReplaced = this.#emptied.delete(file) && file.links > 0 && !isSilent;
-        const syncContent = isReplaced && this.#beginWriteBack(file);
-        if (syncContent) this.#changeNames({ names: [], syncContent });
+        if (this.#emptied.delete(file) && file.links > 0 && !isSilent) this.#beginWriteBack(file);
       },
     };
   }
 
   /** Keeps a file after its removal, until the returned function is called. */
   hold(file: FileNode): () => void {
-    if (this.#isOrdered) return () => undefined;
     let isHeld = true;
     file.handles += 1;
     return () => {
@@ -318,12 +287,9 @@ export class FileTree {
   }
 
   /** Under posix it only records what ext4 would do, for `PowerLoss.needsPosix`. */
-  #beginWriteBack(file: FileNode): NameChange["syncContent"] {
-    const isExt4 = this.#options.kind === "ext4";
-    if (isExt4) this.#options.beforeWriteBack?.(file);
-    if (!this.#followsKernel) return isExt4 ? { file, end: file.content.beginSync() } : undefined;
+  #beginWriteBack(file: FileNode): void {
+    if (this.#options.kind === "ext4") this.#options.beforeWriteBack?.(file);
     file.content.allocateBlocks();
-    return undefined;
   }
 
   #freeIfUnused(node: TreeNode): void {
@@ -342,8 +308,8 @@ export class FileTree {
 
   /** The bytes that a node takes on the disk. */
   spaceOf(node: TreeNode): number {
-    if (node.type === "file") return this.#space.takenBy(node.content);
-    return node.type === "directory" && node.lower === undefined ? this.#space.directoryBytes : 0;
+    if (node.type === "file") return node.content.blocks.sizeBytes;
+    return node.type === "directory" && node.lower === undefined ? directoryBytes : 0;
   }
 
   write(file: FileNode, offset: number, bytes: Uint8Array): TreeError | undefined {
@@ -365,7 +331,6 @@ export class FileTree {
   }
 
   resize(file: FileNode, size: number): TreeError | undefined {
-    if (!this.#space.hasHoles && !this.#fits(file, { start: 0, end: size })) return "ENOSPC";
     this.loadLowerBytes(file);
     if (size === 0) this.#emptied.add(file);
     this.#change(file, () => file.content.resize(size));
@@ -375,11 +340,7 @@ export class FileTree {
   /** As fallocate(2). It changes nothing if the space does not suffice. */
   allocate(file: FileNode, allocation: Allocation): TreeError | undefined {
     const { content } = file;
-    const { type, end, keepsSize } = allocation;
-    if (!this.#space.hasHoles) {
-      assert(type === "reserve" && keepsSize, "a disk without holes only checks for space", type);
-      return end - content.size > this.freeBytes ? "ENOSPC" : undefined;
-    }
+    const { type } = allocation;
     if (!isPossible(content, allocation)) return "EINVAL";
     if ((type === "reserve" || type === "zero") && !this.#fits(file, allocation)) return "ENOSPC";
     this.#change(file, () => allocate(content, allocation));
@@ -392,7 +353,7 @@ export class FileTree {
 
   #fittingEnd({ content }: FileNode, range: Range): number {
     if (this.freeBytes === Number.POSITIVE_INFINITY) return range.end;
-    return Math.min(range.end, this.#space.fittingEnd(content, range, this.freeBytes));
+    return Math.min(range.end, fittingEnd(content, range, this.freeBytes));
   }
 
   /** Takes or frees the space for a change of the content. */
@@ -422,17 +383,14 @@ export class FileTree {
       if (outcome === "failed") return;
       if (covered === undefined) return this.#commit(time);
       this.#storeNames((change) => covered.has(change));
-      if (this.#followsKernel) this.#journal.committed = Math.max(this.#journal.committed, time);
+      this.#journal.committed = Math.max(this.#journal.committed, time);
     };
   }
 
   /** The sync of a file waits only for the commit that has the file's own last change. Its new blocks come on top. */
   #commitTimeOf(node: TreeNode, isDataOnly: boolean): number {
-    const { now, committed } = this.#journal;
-    if (node.type !== "file") return now;
-    const time = (isDataOnly ? this.#journaled : this.#changed).get(node) ?? 0;
-    if (this.#followsKernel) return time;
-    return isDataOnly && time <= committed ? committed : now;
+    if (node.type !== "file") return this.#journal.now;
+    return (isDataOnly ? this.#journaled : this.#changed).get(node) ?? 0;
   }
 
   /** The journal becomes durable up to that time. */
@@ -444,7 +402,7 @@ export class FileTree {
 
   #storeNames(isCovered: (change: NameChange) => boolean): void {
     if (this.#unsyncedNames.length === 0 || this.#unsyncedNames.some(isCovered)) this.removedBytes = 0;
-    for (const change of this.#unsyncedNames) if (isCovered(change)) makeDurable(change);
+    for (const change of this.#unsyncedNames) if (isCovered(change)) applyNames(change, "durableEntries");
     this.#unsyncedNames = this.#unsyncedNames.filter((change) => !isCovered(change));
     if (this.#unsyncedNames.length === 0)
       for (const file of this.#discarded.splice(0)) file.content = this.#newContent();
@@ -469,28 +427,22 @@ export class FileTree {
 
   /** Returns a tree on which a power loss has the same effect as on this one. After that loss, it may only be read. */
   copy(): FileTree {
-    const { kind, version, nowMs } = this.#options;
-    const copy = new FileTree({ kind, version, nowMs, nextInode: () => this.root.inode });
+    const { kind, nowMs } = this.#options;
+    const copy = new FileTree({ kind, nowMs, nextInode: () => this.root.inode });
     const nodes = new NodeCopies({ from: this.root, to: copy.root }, copy.#journal);
     Object.assign(copy.root, attributesOf(this.root), { lower: this.root.lower });
-    copy.#unsyncedNames = this.#unsyncedNames.map(({ time, names, replaced, attributes, syncContent }) => {
-      // The write-back covers what the file had just before this change.
-      copy.#journal.now = time - 1;
-      return {
-        time,
-        names: names.map(({ node, ...place }) => ({ ...nodes.placeOf(place), ...(node && { node: nodes.of(node) }) })),
-        replaced: replaced?.map((node) => nodes.of(node)),
-        attributes: attributes && { ...attributes, node: nodes.of(attributes.node) },
-        syncContent: syncContent && copy.#beginWriteBack(nodes.of(syncContent.file)),
-      };
-    });
+    copy.#unsyncedNames = this.#unsyncedNames.map(({ time, names, replaced, attributes }) => ({
+      time,
+      names: names.map(({ node, ...place }) => ({ ...nodes.placeOf(place), ...(node && { node: nodes.of(node) }) })),
+      replaced: replaced?.map((node) => nodes.of(node)),
+      attributes: attributes && { ...attributes, node: nodes.of(attributes.node) },
+    }));
     Object.assign(copy.#journal, this.#journal);
     return copy;
   }
 
   /** Valid until the next change. */
   get unsynced(): UnsyncedDisk {
-    assert(this.#followsKernel, "only a machine from version 4 on has crash states");
     return {
       kind: this.#options.kind,
       root: this.root,
@@ -504,11 +456,9 @@ export class FileTree {
     this.#discarded.length = 0;
     this.removedBytes = 0;
     const before = new Set(nodesBelow(this.root));
-    const { kind, needsPosix, keeps, hit } = this.#followsKernel
-      ? crashOf(this.unsynced, random, wanted)
-      : this.#olderCrash(random, wanted);
+    const { kind, needsPosix, keeps, hit } = crashOf(this.unsynced, random, wanted);
     this.#storeNames(keeps);
-    const lost = this.#unsyncedNames.splice(0).filter(({ names, attributes }) => names.length > 0 || attributes?.node);
+    const lost = this.#unsyncedNames.splice(0);
     for (const { attributes } of lost.toReversed()) if (attributes) Object.assign(attributes.node, attributes.before);
     const undone = lost.map(entryChangeOf);
     const capacityBytes = this.freeBytes + this.#spaceOfAll(before);
@@ -526,36 +476,9 @@ export class FileTree {
     }
     this.#journal.committed = this.#journal.now;
     this.heldBytes = [...found].reduce((sum, node) => sum + heldBytesOf(node), 0);
-    if (!this.#isOrdered) this.freeBytes = Math.max(0, capacityBytes - this.#spaceOfAll(found));
+    this.freeBytes = Math.max(0, capacityBytes - this.#spaceOfAll(found));
     const lostNames = undone.flatMap(({ kind, paths }) => (kind === "change of attributes" ? [] : paths));
     return { kind, needsPosix, files, undone, lostNames: [...new Set(lostNames)] };
-  }
-
-  /** Before version 4, all names reach the disk in one order, and each file chooses its own pages. */
-  #olderCrash(random: LossRandom, kind: LossKind | CrashState = this.#someLossKind(random)): Crash {
-    assert(typeof kind === "string", "a plan that names a crash state has at least machine 4");
-    const hasJournal = this.#options.kind === "ext4";
-    if (hasJournal) this.#commit(this.#journal.committed);
-    const layoutTimes = hasJournal ? this.#layoutTimes(new Set(nodesBelow(this.root))) : [];
-    const times = [...this.#unsyncedNames.map(({ time }) => time), ...layoutTimes].sort((a, b) => a - b);
-    const cut = hasJournal && kind === "all" ? this.#journal.committed : someCut(kind, random, times);
-    return {
-      kind,
-      needsPosix: false,
-      keeps: ({ time }) => time <= cut,
-      hit: ({ content }) => content.losePower({ kind, random, cut: hasJournal ? cut : undefined }),
-    };
-  }
-
-  #someLossKind(random: LossRandom): LossKind {
-    if (this.#isOrdered) return random.below(2) === 0 ? "all" : "tail";
-    return someLossKind(random);
-  }
-
-  /** The times of the changes of these files' layouts that the journal has not committed. */
-  #layoutTimes(nodes: Iterable<TreeNode>): readonly number[] {
-    const times = [...nodes].flatMap((node) => (node.type === "file" ? node.content.layoutTimes : []));
-    return times.filter((time) => time > this.#journal.committed);
   }
 
   #spaceOfAll(nodes: Iterable<TreeNode>): number {
@@ -621,11 +544,6 @@ function entryChangeOf({ names, attributes }: NameChange): EntryChange {
   const removes = names.some(({ node }) => node === undefined);
   if (names.length === 1) return { kind: removes ? "removal" : "creation", paths };
   return { kind: removes ? "rename" : "exchange", paths };
-}
-
-function makeDurable(change: NameChange): void {
-  change.syncContent?.end();
-  applyNames(change, "durableEntries");
 }
 
 function applyNames({ names }: NameChange, which: "entries" | "durableEntries"): void {

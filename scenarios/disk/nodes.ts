@@ -4,7 +4,6 @@
 
 import type { FileContent } from "./file-content.ts";
 import type { LowerEntry } from "./lower-node.ts";
-import type { EndSync } from "./write-back.ts";
 
 /** The attributes that a power loss can undo, if `FileTree.changeAttributes` has changed them. */
 export interface NodeAttributes {
@@ -72,6 +71,4 @@ export interface NameChange {
   /** The nodes that had these names before. */
   readonly replaced?: readonly TreeNode[] | undefined;
   readonly attributes?: { readonly node: TreeNode; readonly before: NodeAttributes } | undefined;
-  /** Before version 4: the file whose content must reach the disk first, and the function that makes it durable. */
-  readonly syncContent?: { readonly file: FileNode; readonly end: EndSync } | undefined;
 }

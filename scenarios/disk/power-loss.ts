@@ -89,11 +89,11 @@ export interface FileLoss {
   readonly isReordered: boolean;
   /** A call of truncate(2) or fallocate(2) is undone. */
   readonly losesLayout: boolean;
-  /** The unsynced writes that are gone, and those that have survived, ascending. Absent before the machine's version 4. */
-  readonly lost?: readonly Range[];
-  readonly kept?: readonly Range[];
+  /** The unsynced writes that are gone, and those that have survived, ascending. */
+  readonly lost: readonly Range[];
+  readonly kept: readonly Range[];
   /** The file has zeros in place of a lost write. */
-  readonly hasZeros?: boolean;
+  readonly hasZeros: boolean;
 }
 
 /** A change of directory entries. A rename has its source first. */
@@ -138,7 +138,7 @@ function undoneEntries(undone: readonly EntryChange[]): readonly string[] {
 function lostContents(files: PowerLoss["files"]): readonly string[] {
   const pathsWith = (flag: "isReordered" | "losesLayout" | "hasZeros"): readonly string[] =>
     [...files].flatMap(([path, loss]) => (loss[flag] ? [path] : []));
-  const bytes = [...files].flatMap(([path, { lostBytes, lost = [], kept = [] }]) =>
+  const bytes = [...files].flatMap(([path, { lostBytes, lost, kept }]) =>
     lostBytes > 0 ? [`${lostBytes} unsynced bytes of ${path}${placeText(lost, kept)}`] : [],
   );
   const lost = [

@@ -7,10 +7,8 @@
  */
 
 import { assert } from "../../core/index.ts";
-import type { FileSystemKind, LossKind } from "../plan/hazards.ts";
 import { Extents, type Range, wholeFile } from "./extents.ts";
-import { emptyPage, type LayoutChange, Pages, pageBytes, pageStartOf, sectorBytes } from "./pages.ts";
-import { allSectors, type FileLoss, type LossRandom, someCut, someSectors } from "./power-loss.ts";
+import { emptyPage, type LayoutChange, Pages, pageBytes, pageStartOf } from "./pages.ts";
 
 /** Beyond this, the oldest changes reach the disk without a sync. It bounds the memory of a file that is never synced. */
 export const unsyncedPagesMax = 16_384;
@@ -21,12 +19,10 @@ export interface Journal {
   now: number;
   /** Under ext4, the changes of names and layouts up to this time survive a power loss. */
   committed: number;
-  /** From the machine's version 4 on, the size of an append can enter the journal before its data is written. */
-  readonly takesEarlySizes: boolean;
 }
 
 /** One write, with the whole pages that it has produced. */
-export interface Write {
+interface Write {
   readonly type: "write";
   readonly offset: number;
   readonly end: number;
@@ -37,33 +33,6 @@ export interface Write {
 
 /** Ends a sync. */
 export type EndSync = (outcome?: "failed") => void;
-
-/** A power loss, as one file meets it. */
-export interface Outage {
-  readonly kind: LossKind;
-  readonly random: LossRandom;
-  /** The time at which the journal ends. Absent: the file chooses its own. */
-  readonly cut?: number | undefined;
-}
-
-/** The way from the page cache to the disk. */
-export interface WriteBack {
-  readonly durable: Pages;
-  /** The number of failed syncs of which all open files must learn. */
-  readonly failures: number;
-  /** The times of the unsynced changes of the layout, ascending. */
-  readonly layoutTimes: readonly number[];
-  /** @param cached already has the change */
-  add(change: Write | LayoutChange, cached: Pages): void;
-  /** Covers only the changes before its beginning. @param range whole pages. Absent: the whole file */
-  beginSync(range?: Range): EndSync;
-  /** The page that begins at this offset reaches the disk now. */
-  storePage(start: number, cached: Pages): void;
-  /** The offsets of the pages in that range which a failed sync has dropped. `durable` has their older bytes. */
-  droppedIn(range: Range): readonly number[];
-  /** Before version 4 of the machine. Afterwards no change is on its way. */
-  losePower(outage: Outage, cached: Pages): FileLoss;
-}
 
 /** A page as one write has left it. */
 interface PageVersion {
@@ -84,10 +53,10 @@ const contains = ({ start, end }: Range, offset: number): boolean => offset >= s
 const noPages: Range = { start: 0, end: 0 };
 
 /** Writes pages back in any order, as Linux does. */
-export class PageWriteBack implements WriteBack {
+export class PageWriteBack {
   durable: Pages;
+  /** The number of failed syncs of which all open files must learn. */
   failures = 0;
-  readonly #fileSystem: FileSystemKind;
   readonly #journal: Journal;
   /** Oldest first. */
   #unsynced: Unsynced[] = [];
@@ -96,15 +65,14 @@ export class PageWriteBack implements WriteBack {
   /** The time of the last change of the layout that may have freed blocks. */
   #freedAt = 0;
 
-  constructor(fileSystem: FileSystemKind, journal: Journal, durable = new Pages()) {
+  constructor(journal: Journal, durable = new Pages()) {
     this.durable = durable;
-    this.#fileSystem = fileSystem;
     this.#journal = journal;
   }
 
   /** @param journal that of the copy's tree */
   copy(journal: Journal): PageWriteBack {
-    const copy = new PageWriteBack(this.#fileSystem, journal, new Pages(this.durable));
+    const copy = new PageWriteBack(journal, new Pages(this.durable));
     copy.failures = this.failures;
     copy.#unsynced = [...this.#unsynced];
     for (const start of this.#dropped) copy.#dropped.add(start);
@@ -152,10 +120,7 @@ export class PageWriteBack implements WriteBack {
     return this.#freedAt < (this.#unsynced[0]?.time ?? Number.POSITIVE_INFINITY);
   }
 
-  get layoutTimes(): readonly number[] {
-    return this.#unsynced.filter((change) => !isPage(change)).map(({ time }) => time);
-  }
-
+  /** @param cached already has the change */
   add(change: Write | LayoutChange, cached: Pages): void {
     const time = ++this.#journal.now;
     if (change.type !== "write") {
@@ -163,7 +128,7 @@ export class PageWriteBack implements WriteBack {
       if (change.type !== "grow" && change.type !== "reserve") this.#freedAt = time;
     } else {
       // An append that ends in the last block needs no allocation, so ext4 journals its size at once.
-      if (this.#journal.takesEarlySizes && change.isAppend && this.#keepsBlocks && this.durable.pageAt(change.end - 1))
+      if (change.isAppend && this.#keepsBlocks && this.durable.pageAt(change.end - 1))
         this.#unsynced.push({ type: "grow", time, size: change.end });
       const written = { start: change.offset, end: change.end };
       let start = pageStartOf(change.offset);
@@ -184,43 +149,23 @@ export class PageWriteBack implements WriteBack {
     if (middle) this.#store(middle.time, wholeFile);
   }
 
+  /** Covers only the changes before its beginning. @param range whole pages */
   beginSync(range = wholeFile): EndSync {
     const time = this.#journal.now;
     return (outcome) => (outcome === "failed" ? this.#drop(time, range) : this.#store(time, range));
   }
 
+  /** The page that begins at this offset reaches the disk now. */
   storePage(start: number): void {
     this.#store(this.#journal.now, { start, end: start + pageBytes });
   }
 
+  /** The offsets of the pages in that range which a failed sync has dropped. `durable` has their older bytes. */
   droppedIn(range: Range): readonly number[] {
     const starts = [...this.#dropped].filter((start) => contains(range, start));
     // Otherwise `durable` could have bytes that a truncation has removed.
     if (starts.length > 0) this.#store(this.#journal.now, noPages);
     return starts;
-  }
-
-  losePower({ kind, random, cut = someCut(kind, random, this.layoutTimes) }: Outage, cached: Pages): FileLoss {
-    this.#store(cut, noPages);
-    const unsynced = this.#unsynced.splice(0);
-    const firstLost = unsynced.findIndex((change) => !isPage(change));
-    // A write after a lost change of the layout may lie in a block that the file does not have.
-    // But a growth does not hold back the overwrites of older blocks.
-    const versions = (firstLost < 0 ? unsynced : unsynced.slice(0, firstLost)).filter(isPage);
-    const overwrites = beforeRemoval(unsynced, this.durable.size)
-      .slice(versions.length)
-      .filter(({ start }) => this.durable.pageAt(start) !== undefined);
-    const sectors = someSectors(kind, random, [...versions, ...overwrites]);
-    if (this.#fileSystem === "ext4") this.#keepDataFirst(versions, sectors, cut);
-    else {
-      const sized = kind === "pages" ? versions[random.below(versions.length + 1)] : undefined;
-      if (sized !== undefined) this.durable.growTo(sized.end);
-      this.#keepFreely(versions, sectors);
-    }
-    for (const version of overwrites) this.#storeSectors(version, sectors.get(version) ?? 0);
-    const written = [...this.#dropped, ...unsynced.filter(isPage).map(({ start }) => start)];
-    this.#dropped.clear();
-    return { ...compare(written, { before: cached, after: this.durable }), losesLayout: firstLost >= 0 };
   }
 
   /** Stores the changes up to that time: all of the layout, and the pages in that range. */
@@ -263,58 +208,9 @@ export class PageWriteBack implements WriteBack {
     if (hasDropped) this.failures += 1;
   }
 
-  /** A new block or a larger size counts only when the journal has it, and its data has reached the disk before that. */
-  #keepDataFirst(versions: readonly PageVersion[], sectors: ReadonlyMap<PageVersion, number>, cut: number): void {
-    const { size } = this.durable;
-    const lastAppend = versions.findLastIndex((each) => each.end > size && each.time <= cut && sectors.has(each));
-    for (const [position, version] of versions.entries()) {
-      const kept = sectors.get(version);
-      if (version.end > size && position <= lastAppend) this.#storeWhole(version);
-      else if (kept === undefined) continue;
-      else if (this.durable.pageAt(version.start) !== undefined) this.#storeSectors(version, kept);
-      else if (version.time <= cut) this.#storeWhole(version);
-    }
-  }
-
-  #keepFreely(versions: readonly PageVersion[], sectors: ReadonlyMap<PageVersion, number>): void {
-    for (const version of versions) {
-      const kept = sectors.get(version);
-      if (kept === undefined) continue;
-      this.durable.growTo(Math.min(version.end, version.start + (32 - Math.clz32(kept)) * sectorBytes));
-      this.#storeSectors(version, kept);
-    }
-  }
-
   #storeWhole({ start, end, bytes }: PageVersion): void {
     this.durable.store(start, end, bytes === undefined ? [] : [bytes]);
   }
-
-  /** Leaves the size as it is. */
-  #storeSectors(version: PageVersion, sectors: number): void {
-    const { start, end, bytes } = version;
-    const length = Math.min(end, this.durable.size) - start;
-    if (sectors === allSectors && end <= this.durable.size) this.#storeWhole(version);
-    else if (bytes !== undefined) {
-      for (let at = 0; at < length; at += sectorBytes) {
-        const sector = bytes.subarray(at, Math.min(length, at + sectorBytes));
-        if (sectors & (1 << (at / sectorBytes))) this.durable.write(start + at, sector);
-      }
-    }
-  }
-}
-
-/** The pages that were written before the first change that removes or moves bytes. */
-function beforeRemoval(changes: readonly Unsynced[], firstSize: number): readonly PageVersion[] {
-  const versions: PageVersion[] = [];
-  let size = firstSize;
-  for (const change of changes) {
-    if (isPage(change)) {
-      versions.push(change);
-      size = Math.max(size, change.end);
-    } else if (change.type === "resize" && change.size >= size) size = change.size;
-    else if (change.type !== "reserve") break;
-  }
-  return versions;
 }
 
 /** What a later change of the layout leaves of an unsynced page. */

@@ -16,7 +16,6 @@ import type { HistoryEvent, HistoryMeta } from "../history/history.ts";
 import { procedureEvent } from "../history/procedure.ts";
 import { lossChecks } from "../plan/checks.ts";
 import { type Fault, isRepair } from "../plan/faults.ts";
-import { machineVersionOf } from "../plan/machine-version.ts";
 import type { LeftOut, Plan } from "../plan/plan.ts";
 import type { RunResult } from "../run.ts";
 import type { Mask } from "../secrets/mask.ts";
@@ -101,8 +100,6 @@ export class Run {
   readonly #cycle: FaultCycle | undefined;
   readonly #checks: RunChecks;
   readonly #supervisor: Supervisor;
-  /** False for a simulated plan of an earlier release, whose first crash has ended its faults. */
-  #outlastsCrashes = false;
   readonly #interruption = new Signal();
   /** The history has the events of the second phase only, and the crashes of the third. */
   #phase: "start" | "plan" | "afterPlan" = "start";
@@ -157,7 +154,6 @@ export class Run {
     const { scenario, seed } = this.plan;
     this.#phase = "plan";
     this.#server.ownCheck?.begin(this.#world.nowMs);
-    this.#outlastsCrashes = origin.world === "real" || machineVersionOf(this.plan) >= 4;
     const { names: members, groups } = this.#server;
     this.record({ type: "meta", format: 1, scenario, seed, ...origin, members, ...(groups && { groups }) });
     for (const name of running) this.started(name, "serves clients");
@@ -302,7 +298,7 @@ export class Run {
   #supervise(name: string, given: End): End {
     const { audited } = this.#server;
     const isOfStore = audited !== undefined && this.#machines !== undefined && this.#machines.operator === undefined;
-    if (!isOfStore || !this.#outlastsCrashes || given.wasAsked || !isCrash(given.reason)) return given;
+    if (!isOfStore || this.#phase === "start" || given.wasAsked || !isCrash(given.reason)) return given;
     const isAllowed = isAllowedExit(given, this.#excepts);
     const end: End = isAllowed ? { ...given, reason: "supervised" } : given;
     if (isAllowed || (audited.survivesKills && this.#phase === "plan")) this.#supervisor.ended(name, end.reason);
@@ -363,8 +359,7 @@ export class Run {
       limitMs: this.plan.phases.progressBoundMs,
       server: this.#server,
       isAsked: (node) => this.isAsked(node),
-      hasCrashes: () =>
-        this.#outlastsCrashes ? this.ends.downByCrash.some((name) => this.staysDown(name)) : this.ends.hasCrashes,
+      hasCrashes: () => this.ends.downByCrash.some((name) => this.staysDown(name)),
       audit: () => this.#checks.atCheckpoint(),
     });
     if (problem === undefined) {
@@ -410,16 +405,13 @@ export class Run {
     // An audit pauses and kills nodes beside the plan.
     const audits = machines.areForeign ? [] : (this.plan.audits ?? []);
     const seesEnds = !machines.areForeign || logs !== undefined;
-    const isEarlier = this.plan.store !== undefined && machineVersionOf(this.plan) < 4;
     const offers: Offers = {
       machines: seesEnds
         ? machines
         : { lack: "Faultline has not started these nodes, so it cannot see their processes" },
       logs: logs ?? { lack: "Faultline cannot read the logs of these nodes" },
       server: audited ?? { lack: "Faultline cannot ask this server for its leader and for a write of its own" },
-      writer: isEarlier
-        ? { lack: "the plan was recorded by a release without this check" }
-        : (this.#server.writer ?? { lack: "it needs the calls of a store file", doesNotApply: true }),
+      writer: this.#server.writer ?? { lack: "it needs the calls of a store file", doesNotApply: true },
       ...(this.#server.states ?? { raft: withoutStoreFile, invariants: withoutStoreFile }),
       ...this.#world.offers,
     };
@@ -458,7 +450,7 @@ export class Run {
 
   /** The calls of a node that does not serve pile up, which is no leak. A failed exercise may leave it in any state. */
   *#unlessFailed(work: Work | undefined): Work {
-    const hasCrashes = this.#outlastsCrashes ? this.ends.downByCrash.length > 0 : this.ends.hasCrashes;
+    const hasCrashes = this.ends.downByCrash.length > 0;
     const hasFailed = hasCrashes || this.#beside?.checks().some(({ verdict }) => verdict === "violated");
     if (work !== undefined && !hasFailed) yield* work;
   }

@@ -58,11 +58,9 @@ export const sharedPlacesOf = (folder: Pick<TestFolder, "services">): string[] =
     .flatMap(({ uses, isOwned }) => (isOwned ? [] : uses))
     .flatMap(({ service, isTask, mount }) => (isTask || mount.isReadOnly ? [] : `${service}:${mount.path}`));
 
-/** @param areCopies the plan is so old that its machines share no files */
-export function untestedOfSharing(folder: Pick<TestFolder, "services">, areCopies: boolean): Untested[] {
+export function untestedOfSharing(folder: Pick<TestFolder, "services">): Untested[] {
   const places = sharedPlacesOf(folder).join(", ");
-  const reason = areCopies
-    ? "in a plan of an earlier release, each service sees only its own writes there"
-    : "several services share these files, so no write fails or is lost there; if none needs the writes of another, set sharedVolumes=copies";
+  const reason =
+    "several services share these files, so no write fails or is lost there; if none needs the writes of another, set sharedVolumes=copies";
   return places ? [{ kind: "fault", name: `of the disk at ${places}`, reason, isLasting: true }] : [];
 }

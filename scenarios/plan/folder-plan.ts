@@ -41,7 +41,7 @@ const pointFault = objectOf(
   {
     /** What a power loss takes. After a failed sync, such a power loss ends the phase. */
     loss: oneOfTexts(lossKinds),
-    /** What a power loss leaves. It replaces `loss`, and needs the machine's version 4. */
+    /** What a power loss leaves. It replaces `loss`. */
     state: crashState,
     /** The time until its repair. Absent: one second for the end of a process, and otherwise ten. */
     forMs: milliseconds,
@@ -95,8 +95,6 @@ export const plannedCommands = objectOf(
     wallMs: wholeNumber({ min: 1_767_225_600_000, max: lastWallMs }),
     /** The newest paths of a suite's project, in groups of equal times, the oldest first. All others are older. */
     fileOrder: listOf(listOf(text)),
-    /** The directories of a copy are one day old. Absent: they are of 31 December 2025. */
-    hasRecentDirectories: trueOrFalse,
     /** The login name of the commands on a copy. Absent: guest, or root. */
     user: name,
     /** The points of the drivers go on at least until this time of the run, and the checks wait for that. */

@@ -10,7 +10,7 @@ import { checkNames } from "./checks.ts";
 import type { AcceptedNames } from "./fault-fields.ts";
 import { roles } from "./fault-fields.ts";
 import { type Fault, faultTable, type LinkParameters } from "./faults.ts";
-import { newestMachine } from "./machine-version.ts";
+import { presentMachine, splitMachine } from "./machine-label.ts";
 import { type Plan, planFormat, planVersion } from "./plan.ts";
 import { planShape } from "./plan-shape.ts";
 import { type StepPlan, stepPlanFormat } from "./step-plan.ts";
@@ -21,6 +21,8 @@ export interface Releases {
   readonly tool?: string;
   /** The Node that made the run, such as "26.10.0". Only the files of a run have it. */
   readonly node?: string;
+  /** The label of the simulated machine. Only the plan of a simulated program has it. */
+  readonly machine?: number;
 }
 
 /** A valid plan, or an error that names the place and the remedy. */
@@ -47,10 +49,11 @@ export function parsePlanWith<Kind>(text: string, check: (value: unknown) => Pla
 /** Takes the releases out of a file's content. A value that is no text stays, so that the check of the plan names it. */
 export function splitReleases<Content>(content: Content): { readonly plan: Content } & Releases {
   if (!isRecord(content)) return { plan: content };
-  const { tool, node, ...rest } = content;
+  const { fields, ...label } = splitMachine(content);
+  const { tool, node, ...rest } = fields;
   const releases = { ...(typeof tool === "string" && { tool }), ...(typeof node === "string" && { node }) };
   const others = Object.entries({ tool, node }).filter(([, value]) => value !== undefined && typeof value !== "string");
-  return { plan: { ...rest, ...Object.fromEntries(others) } as Content, ...releases };
+  return { plan: { ...rest, ...Object.fromEntries(others) } as Content, ...releases, ...label };
 }
 
 /** Validates a value parsed from JSON: its shape, and the references between its parts. */
@@ -114,11 +117,7 @@ function originIssue(value: unknown): ValidationIssue | undefined {
         : "give the plan.json of a run";
     return { place: "plan.format", problem, remedy };
   }
-  const { version, machine } = value;
-  if (typeof machine === "number" && machine > newestMachine) {
-    const problem = `${machine} is newer than the version ${newestMachine} this program simulates`;
-    return { place: "plan.machine", problem, remedy: "update Faultline" };
-  }
+  const { version } = value;
   if (typeof version === "number" && version !== planVersion) {
     const age = version > planVersion ? "newer" : "older";
     return {
@@ -346,8 +345,10 @@ function checksIssue({ checks, meant }: Plan): ValidationIssue | undefined {
 const lineMax = 160;
 
 /** Returns the text of a plan file, which also names this release. See `Releases`. */
-export const planFileText = (plan: Plan | StepPlan, node?: string): string =>
-  `${pretty({ tool: toolVersion, ...(node !== undefined && { node }), ...plan }, "")}\n`;
+export function planFileText(plan: Plan | StepPlan, node?: string): string {
+  const label = "builds" in plan && plan.builds !== undefined && { machine: presentMachine };
+  return `${pretty({ tool: toolVersion, ...(node !== undefined && { node }), ...label, ...plan }, "")}\n`;
+}
 
 /**
  * Returns a text that depends only on the plan, for hashes and sizes. Small parts take one line, larger ones a line for

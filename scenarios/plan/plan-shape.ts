@@ -29,7 +29,6 @@ import { driftPpm, linkParameters, milliseconds, signedMs } from "./fault-fields
 import { faultShape } from "./faults.ts";
 import { plannedCommands } from "./folder-plan.ts";
 import { fileSystemKinds, hazardNames } from "./hazards.ts";
-import { newestMachine } from "./machine-version.ts";
 import { architectures, auditNames, leftOutKinds, planFormat, planVersion } from "./plan.ts";
 import { situations } from "./situations.ts";
 
@@ -275,7 +274,6 @@ export const planShape = objectOf(
             largeBudgets: listOf(oneOfTexts(budgetNames)),
           },
         ),
-        fetch: oneOfTexts(["node"]),
         inProcess: trueOrFalse,
         need: name,
         native: objectOf(
@@ -298,9 +296,7 @@ export const planShape = objectOf(
         { modifiedMs: wholeNumber({ min: -Number.MAX_SAFE_INTEGER, max: Number.MAX_SAFE_INTEGER }) },
       ),
     ),
-    machine: wholeNumber({ min: 1, max: newestMachine }),
     hazards: listOf(oneOfTexts(hazardNames)),
-    notesLandmarks: trueOrFalse,
     asksSeldom: trueOrFalse,
     fileSystem: oneOfTexts(fileSystemKinds),
     schedule: wholeNumber({ min: 0, max: Number.MAX_SAFE_INTEGER }),

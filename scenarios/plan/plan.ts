@@ -16,7 +16,6 @@ import type { PlannedExercises } from "./exercises.ts";
 import type { LinkParameters, PlannedFault } from "./faults.ts";
 import type { PlannedCommands } from "./folder-plan.ts";
 import type { FileSystemKind, Hazard } from "./hazards.ts";
-import type { MachineVersion } from "./machine-version.ts";
 import type { Situation } from "./situations.ts";
 
 export const planFormat = "faultline-plan";
@@ -170,8 +169,6 @@ export interface PlannedStore {
   readonly target: string;
   /** Of the file and its packages. Only the same client repeats a run exactly. */
   readonly hash: string;
-  /** Marks version 2 of the machine in a plan without `machine`. */
-  readonly fetch?: "node";
   /** Without this field and the next, the nodes run as WebAssembly. */
   readonly native?: NativePrograms;
   /** The nodes are scripts in the simulator's process, and `hash` covers them too. */
@@ -282,15 +279,8 @@ export interface Plan extends RecordedRun {
   readonly commands?: PlannedCommands;
   /** The values that a search has chosen for settings of the store file. Absent: the defaults. */
   readonly settings?: { readonly [name: string]: string };
-  /** The version of the simulated machines. Read it with `machineVersionOf`. */
-  readonly machine?: MachineVersion;
   /** Of simulated machines that run real programs. Absent: none. */
   readonly hazards?: readonly Hazard[];
-  /**
-   * The guests report each site that they pass, even without a stall. That takes stack space in a Go program, and so can
-   * change its schedule. New plans do not have it.
-   */
-  readonly notesLandmarks?: true;
   /** The simulator asks the nodes of a store less often whether they are ready and whether they lead, which saves calls. */
   readonly asksSeldom?: true;
   /** Decides what a power loss keeps. Absent: ext4, or the default of a drill's target. */

@@ -12,7 +12,6 @@ import { isFinalHealing } from "../history/made-faults.ts";
 import { answerWrote } from "../history/operations.ts";
 import { mayDoubtDisk } from "../plan/doubted-disk.ts";
 import type { Fault, PlannedFault } from "../plan/faults.ts";
-import { machineVersionOf } from "../plan/machine-version.ts";
 import type { Plan } from "../plan/plan.ts";
 import { isCheckpoint } from "../plan/rounds.ts";
 import { isStoreWrite, storeWorkloads } from "../workload/index.ts";
@@ -194,9 +193,7 @@ export class PhaseSchedule {
     this.#healedAtMs = nowMs;
     this.#repairedAtMs = this.#awaitsRepairs ? Number.POSITIVE_INFINITY : nowMs;
     this.#searchedUntil = this.#recorder.history.length;
-    const [meta] = this.#recorder.history;
-    const isDrill = meta?.type === "meta" && meta.world === "real";
-    if (isDrill || machineVersionOf(this.#plan) >= 5) this.#writesCountFromMs = this.#repairedAtMs;
+    this.#writesCountFromMs = this.#repairedAtMs;
   }
 
   #checkProgress(outputs: PhaseOutput[], nowMs: number): void {

@@ -15,7 +15,6 @@ import type { Server } from "../drive/server.ts";
 import { all, ready, sleep, type Work } from "../drive/work.ts";
 import type { Untested } from "../findings/untested.ts";
 import type { HistoryEvent } from "../history/history.ts";
-import { machineVersionOf } from "../plan/machine-version.ts";
 import type { Baseline, Plan, PlannedOperation } from "../plan/plan.ts";
 import { callMsOf, type FinalReads } from "../session/final.ts";
 import { doubtOfVoters, failoverGaps } from "./baseline.ts";
@@ -160,14 +159,11 @@ export class StoreServer implements Server {
 
   *study(plan: Plan, machines: Machines): Work {
     if (!isTrial(plan)) return;
-    const isEarlier = plan.store !== undefined && machineVersionOf(plan) < 4;
-    if (!isEarlier && (yield* this.#writesAtEachNode())) this.baseline = { ...this.baseline, writesAtEachNode: true };
+    if (yield* this.#writesAtEachNode()) this.baseline = { ...this.baseline, writesAtEachNode: true };
     const boundMs = progressMsOf(this.store);
     const withoutFailover = yield* whyNoFailover({ ...this.#world, server: this.audited, machines, boundMs });
     if (withoutFailover !== undefined) this.baseline = { ...this.baseline, withoutFailover };
     if (withoutFailover === "nonVoters") this.#ofStudy.push(doubtOfVoters);
-    // Further calls would change the digest of a trial that was recorded on an earlier machine.
-    if (plan.store !== undefined && machineVersionOf(plan) < 3) return;
     const file = editableFileOf(this.#world.file.name);
     const { learned, doubts } = yield* studyData({
       ...this.#world,

@@ -13,6 +13,7 @@ import type { Progress } from "../../reports/cli/command.ts";
 import { UsageError } from "../../reports/exit-code.ts";
 import type { KnownCauses } from "../../reports/files/known-causes.ts";
 import type { KnownFailures } from "../../reports/files/known-failures.ts";
+import { readPlanFile } from "../../reports/files/plan-file.ts";
 import { fileNameOf } from "../../reports/files/run-directory.ts";
 import { interruptibleSeries } from "../../reports/interruptible.ts";
 import { firstRuleOf } from "../../scenarios/check/verdict.ts";
@@ -160,7 +161,8 @@ export class FailureExchange {
       if (isGuestPlan(each)) return pool().runOnGuests(each, { keep: true });
       return signal.aborted ? undefined : unlessInterrupted(() => scopeOf(each).run(each, this.#mode));
     };
-    const result = await runKeptPlan<undefined>(plan, runOne, { simulated: simulatedPlanAt(file) });
+    const { otherMachine } = readPlanFile(file);
+    const result = await runKeptPlan<undefined>(plan, runOne, { simulated: simulatedPlanAt(file), otherMachine });
     if (result === undefined) {
       if (isTimeUp(signal)) onCutOff?.(file, performance.now() - beganMs);
       return undefined;

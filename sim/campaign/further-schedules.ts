@@ -24,6 +24,8 @@ export interface KeptPlanOptions {
   readonly digest?: string | undefined;
   /** The plan as the simulator has recorded it. Absent: it comes from a drill, so it needs each of its faults. */
   readonly simulated?: Plan | undefined;
+  /** As in a `PlanFile`. A result without a failure names it. */
+  readonly otherMachine?: number | undefined;
   /** Precedes each further schedule. The plan's own one has the number 1. */
   onSchedule?(number: number): void;
 }
@@ -37,11 +39,12 @@ export interface KeptPlanOptions {
 export async function runKeptPlan<Aborted extends undefined>(
   plan: AnyPlan,
   run: (plan: AnyPlan) => Promise<RunResult<AnyPlan> | Aborted>,
-  { digest, simulated, onSchedule }: KeptPlanOptions = {},
+  { digest, simulated, otherMachine, onSchedule }: KeptPlanOptions = {},
 ): Promise<RunResult<AnyPlan> | Aborted> {
   const own = await run(plan);
   if (own === undefined || own.verdict === "violated" || isFailure(own) || isStepPlan(plan)) return own;
-  if (digest !== undefined && own.digest === digest) return withRequiredFaults(own, simulated);
+  const label = otherMachine !== undefined && { recordedOnMachine: otherMachine };
+  if (digest !== undefined && own.digest === digest) return { ...withRequiredFaults(own, simulated), ...label };
   let [best, schedules, effort]: [RunResult<AnyPlan>, number, number] = [own, 1, 0];
   for (const further of furtherSchedulesOf(plan).take(furtherSchedulesMax)) {
     onSchedule?.(schedules + 1);
@@ -53,7 +56,7 @@ export async function runKeptPlan<Aborted extends undefined>(
     effort += effortOf(result);
     if (effort >= effortMax) break;
   }
-  return { ...withRequiredFaults(best, simulated), schedules };
+  return { ...withRequiredFaults(best, simulated), schedules, ...label };
 }
 
 /**

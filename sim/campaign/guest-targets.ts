@@ -14,7 +14,6 @@ import type { TestFolder } from "../../scenarios/folder/folder.ts";
 import { clientsOf, placesOf, testMachine, victimsOf } from "../../scenarios/folder/folder.ts";
 import { readSettings } from "../../scenarios/folder/settings.ts";
 import { type AnyPlan, isStepPlan } from "../../scenarios/plan/any-plan.ts";
-import { machineVersionOf, newestMachine } from "../../scenarios/plan/machine-version.ts";
 import type { Plan, PlannedFolder, PlannedStore } from "../../scenarios/plan/plan.ts";
 import { namesStore } from "../../scenarios/store/store-name.ts";
 import { whyNoNativeGuests } from "../guest/native/support.ts";
@@ -156,7 +155,7 @@ async function withPresentPrograms(plan: AnyPlan, target: string | undefined): P
   const { builds: _builds, store: _store, folder: _folder, ...bare } = plan;
   const guest: GuestTarget | undefined =
     plan.store !== undefined && namesStore(target)
-      ? await storeTargetOf(target, plan.store.native && "native", machineVersionOf(plan))
+      ? await storeTargetOf(target, plan.store.native && "native")
       : await guestOfTarget(target);
   if (guest === undefined) return bare;
   if (advice === undefined) tellOtherImages(plan.folder, guest.folder);
@@ -182,17 +181,14 @@ function tellOtherChecks(recorded: Plan, present: Plan, target: string): void {
   if (before !== now) process.stderr.write(`${target} has the checks ${now}, but the plan ran with ${before}\n`);
 }
 
-/** A plan keeps its machine and its need, and gets no class archives if it had none, also with a repaired server or file. */
+/** A plan keeps its need, and gets no class archives if it had none, also with a repaired server or file. */
 function asItRan<Changed extends Plan>(original: Plan, changed: Changed): Changed {
-  // No native member of etcd has run on the earlier machines.
-  const isNewKind = changed.store === undefined && nativeOf(changed) !== undefined && nativeOf(original) === undefined;
-  const machine = isGuestPlan(original) && !isNewKind ? machineVersionOf(original) : newestMachine;
   const { store } = changed;
-  if (store?.native === undefined || original.store === undefined) return { ...changed, machine };
+  if (store?.native === undefined || original.store === undefined) return changed;
   const { classArchives: _unused, ...withoutArchives } = store.native;
   const native = original.store.native?.classArchives ? store.native : withoutArchives;
   const { need } = original.store;
-  return { ...changed, machine, store: { ...store, native, ...(need && { need }) } };
+  return { ...changed, store: { ...store, native, ...(need && { need }) } };
 }
 
 /** @throws UsageError */
@@ -227,7 +223,6 @@ async function withOwnStore(plan: GuestPlan, planned: PlannedStore): Promise<Gue
   const { store, builds } = await storeTargetOf(
     presentTargetOf(planned),
     planned.native ? "native" : planned.inProcess ? "process" : "wasm",
-    machineVersionOf(plan),
   );
   const members = plan.members.map(({ name }) => name);
   return afterTrial({ ...plan, store, builds: builds.map((build) => ({ ...build, members })) }, planned.baseline);

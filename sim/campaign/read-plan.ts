@@ -11,12 +11,10 @@ import { readJsonFile } from "../../reports/files/text-file.ts";
 import { testedTooLittle } from "../../scenarios/findings/judgement.ts";
 import { isOwnTarget, nativeMemberTarget } from "../../scenarios/history/tested.ts";
 import { type AnyPlan, isStepPlan } from "../../scenarios/plan/any-plan.ts";
-import { machineVersionOf } from "../../scenarios/plan/machine-version.ts";
 import { type HashedFile, missingWorkloadOf, type Plan, type RecordedRun } from "../../scenarios/plan/plan.ts";
 import type { RunResult, RunSummary } from "../../scenarios/run.ts";
 import { issueText } from "../../scenarios/shape.ts";
 import { toolVersion } from "../../scenarios/version.ts";
-import { keptFolder } from "../guest/servers/folder/subject.ts";
 import { isGuestPlan } from "../guest/world/target.ts";
 import { scopeOf } from "../scope-of-plan.ts";
 import { changeOfArchitecture } from "./other-system.ts";
@@ -47,7 +45,7 @@ export const digestAt = (path: string): string | undefined =>
 /** Returns undefined if the replay equals the run that wrote this path, or if that has left no digest. */
 export function noteOnDigest(path: string, replayed: RecordedRun & { readonly plan?: AnyPlan }): string | undefined {
   // Each later release records itself beside a digest.
-  const { plan, recorded, node, tool = "faultline 0.1.0" } = readPlanFile(path);
+  const { plan, recorded, node, otherMachine, tool = "faultline 0.1.0" } = readPlanFile(path);
   const [digest, { projectFiles = [] }] = [digestAt(path), recorded];
   if (digest === undefined) return undefined;
   const present = new Map(replayed.projectFiles?.map((file) => [file.name, file]));
@@ -65,7 +63,10 @@ export function noteOnDigest(path: string, replayed: RecordedRun & { readonly pl
     changeOfArchitecture(plan) ||
     firstNames(projectFiles.flatMap(changeOf), changesMax) ||
     changeOfFolder(plan, replayed.plan);
-  const guess = "the code has changed since, or the plan, or what the nodes read";
+  const guess =
+    otherMachine === undefined
+      ? "the code has changed since, or the plan, or what the nodes read"
+      : "the simulated machine has changed since";
   const otherNode = changeOfNode(node);
   const reason =
     otherNode === undefined
@@ -84,14 +85,10 @@ export function changeOfNode(recorded: string | undefined): string | undefined {
   return `the plan ran on Node ${recorded}, and this is Node ${node}, so try it on ${recorded}`;
 }
 
-/** A plan of machine 4 has one hash for its commands and their copy. */
 function changeOfFolder(recorded: AnyPlan, replayed = recorded): string | undefined {
   const [before, now] = [recorded, replayed].map((plan) => (isGuestPlan(plan) ? plan.folder : undefined));
   if (now === undefined || before?.hash === now.hash) return undefined;
-  const { copy } = keptFolder(now);
-  return copy === undefined || (isGuestPlan(recorded) && machineVersionOf(recorded) > 4)
-    ? `the commands or settings of ${now.target} have changed since`
-    : `files in ${copy.from} were probably added, changed or removed since, or the generated folder was edited; a replay copies the present files`;
+  return `the commands or settings of ${now.target} have changed since`;
 }
 
 /** Returns the plan at this path as the simulator has recorded it. Undefined for the plan of a drill. */

@@ -7,7 +7,6 @@
 import { ownBuildFiles } from "../../reports/cli/bundles.ts";
 import { UsageError } from "../../reports/exit-code.ts";
 import { termsOfStore } from "../../scenarios/budget/limits.ts";
-import type { MachineVersion } from "../../scenarios/plan/machine-version.ts";
 import type { NativePrograms } from "../../scenarios/plan/plan.ts";
 import { programOf, versionIn } from "../../scenarios/store/command.ts";
 import { checksOfStates, type StoreFacts } from "../../scenarios/store/facts.ts";
@@ -54,7 +53,6 @@ interface StoreOrder extends Pick<StoredScript, "compiledFiles"> {
   /** The real path of the file. */
   readonly path: string;
   readonly facts: StoreFacts;
-  readonly machine: MachineVersion;
   readonly nodes: readonly PreparedNode[];
 }
 
@@ -85,7 +83,7 @@ const buildOf = ({ source, command, version, hash }: Required<Omit<Build, "nativ
 
 /** @throws UsageError, BuildError */
 export async function guestsOfStore(order: StoreOrder, kind: GuestChoice): Promise<StoreGuests> {
-  const { target, name, facts, nodes, machine } = order;
+  const { target, name, facts, nodes } = order;
   const { go = {} } = facts;
   requireUse(order);
   if (facts.inProcess && kind !== "wasm") return scriptGuests(order, kind);
@@ -103,7 +101,7 @@ export async function guestsOfStore(order: StoreOrder, kind: GuestChoice): Promi
       kind === "wasm" ? `to run it natively, give --guest native; ${drillAdvice(target)}` : drillAdvice(target);
     const built = await buildEach(target, go, (command, observer) => buildCommand(command, observer, advice));
     const builds = built.map(buildOf);
-    const programs = { builds, isNative: false, machine, budgetTerms: termsOfStore(facts.limits, name) };
+    const programs = { builds, isNative: false, budgetTerms: termsOfStore(facts.limits, name) };
     initialized(nodes, programs, name);
     return { builds, untested: built.flatMap((each) => each.untested), sources: [] };
   } catch (error) {
@@ -151,7 +149,7 @@ async function compiledGuests(order: StoreOrder, fallback?: Fallback): Promise<S
 }
 
 async function nativeGuests(order: StoreOrder, fallback?: Fallback): Promise<StoreGuests> {
-  const { target, name, facts, nodes, machine } = order;
+  const { target, name, facts, nodes } = order;
   const { go = {}, install } = facts;
   const lack = whyNoNativeGuests();
   const subject = fallback === undefined ? name : `${fallback.why}, so it`;
@@ -166,7 +164,7 @@ async function nativeGuests(order: StoreOrder, fallback?: Fallback): Promise<Sto
     throw new UsageError(`${name}: the program ${missing} is not installed; ${remedy}`);
   }
   const builds = facts.go === undefined ? [] : (await nativeBuildsOf(target, go)).map(buildOf);
-  const guests = { ...nativePrograms(builds, machine, order), budgetTerms: termsOfStore(facts.limits, name) };
+  const guests = { ...nativePrograms(builds, order), budgetTerms: termsOfStore(facts.limits, name) };
   const inputs = hashOfInputs(order, guests);
   const { value, sources } = new Remembered<LoadedPrograms>("programs", inputs).recallOr(() => {
     const { value: version, sources: ofVersion } = versionOf(name, facts, guests);

@@ -11,7 +11,6 @@ import { UsageError } from "../../reports/exit-code.ts";
 import { bundleStore } from "../../reports/files/scenario-file/bundle-store.ts";
 import { plannedTargetOf, storePathOf } from "../../reports/files/scenario-file/compile-store.ts";
 import { withSecretValues } from "../../reports/secrets.ts";
-import { type MachineVersion, newestMachine } from "../../scenarios/plan/machine-version.ts";
 import type { PlannedStore } from "../../scenarios/plan/plan.ts";
 import { factsOf, type StoreFacts } from "../../scenarios/store/facts.ts";
 import { errorOf, errorText, type StoreError } from "../../scenarios/store/store-error.ts";
@@ -34,7 +33,6 @@ interface Evaluated {
 export async function storeTargetOf(
   text: string,
   kind?: GuestChoice,
-  machine: MachineVersion = newestMachine,
 ): Promise<Required<Pick<GuestTarget, "builds" | "store">>> {
   const named = readStoreName(text);
   if ("problem" in named) throw new UsageError(named.problem);
@@ -43,10 +41,7 @@ export async function storeTargetOf(
   const bundled = { name, path, settings, ...(await bundleStore(path, advice)) };
   const hash = hashOf(JSON.stringify([bundled.hash, settings]));
   const { facts, nodes, keptFiles } = await describedBy(bundled, hash);
-  const { builds, native, need, ...learned } = await guestsOfStore(
-    { target: text, name, path, facts, nodes, machine },
-    kind,
-  );
+  const { builds, native, need, ...learned } = await guestsOfStore({ target: text, name, path, facts, nodes }, kind);
   const target = plannedTargetOf(text);
   const ofScripts = Object.values(learned.scripts ?? {}).map((script) => script.hash);
   const store: PlannedStore = learned.scripts

@@ -224,7 +224,13 @@ async function runPlan(path: string, plan: AnyPlan, { flags, mode, progress }: R
   if (usesInspector(plan, flags)) return runOne(plan).finally(() => inspector.close());
   const onSchedule = (number: number): void =>
     progress.show(`no failure so far; trying schedule ${number} of the plan`);
-  return runKeptPlan<never>(plan, runOne, { digest: digestAt(path), simulated: simulatedPlanAt(path), onSchedule });
+  const { otherMachine } = readPlanFile(path);
+  return runKeptPlan<never>(plan, runOne, {
+    digest: digestAt(path),
+    simulated: simulatedPlanAt(path),
+    otherMachine,
+    onSchedule,
+  });
 }
 
 /** Shrinks and explains a run that does not hold. Ctrl-C only ends that work, so the verdict still decides the exit code. */

@@ -4,7 +4,6 @@
 
 import { generatePlan } from "../../scenarios/generate/generate-plan.ts";
 import { someHazards } from "../../scenarios/plan/hazards.ts";
-import { newestMachine } from "../../scenarios/plan/machine-version.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
 import { type NamedFaults, whyRefused } from "../../scenarios/server/fit-plan.ts";
 import { SimRandom } from "../random.ts";
@@ -23,7 +22,6 @@ export function subjectOf({ builds, store, folder, fileSystem }: GuestTarget): G
   const hasHazards = store !== undefined || nativeOf({ builds }) !== undefined;
   const complete = (generated: Plan, named?: NamedFaults): Plan => ({
     ...subject.complete(generated, named),
-    machine: newestMachine,
     ...(hasHazards && { hazards: someHazards(new SimRandom(generated.seed).fork("hazards"), generated.features) }),
     ...(store && { asksSeldom: true }),
     ...(fileSystem && { fileSystem }),

@@ -6,6 +6,8 @@ import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { toHold } from "../../check.ts";
+import { readPlanFile } from "../../reports/files/plan-file.ts";
+import { presentMachine } from "../../scenarios/plan/machine-label.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
 import { serialisePlan } from "../../scenarios/plan/plan-format.ts";
 import { replayKnown, replayPlan } from "../../sim.ts";
@@ -82,7 +84,9 @@ test("the commands find the bug after an edit, and count the schedules after the
   use("repaired");
   expect(faultline("replay known/lost")).toMatchObject({
     status: 0,
-    stderr: expect.stringContaining("tried    33 schedules of the plan, and none of them fails"),
+    stderr: expect.stringMatching(
+      /^(?!.*simulated machine \d).*tried +33 schedules of the plan, and none of them fails/s,
+    ),
   });
   expect(faultline(`${sim} --from kill.ts --known known`)).toMatchObject({
     status: 0,
@@ -99,6 +103,23 @@ test("the commands find the bug after an edit, and count the schedules after the
   expect(faultline(repeat)).toMatchObject({ status: 1, stderr: expect.not.stringContaining("schedules") });
   const known = faultline(`${sim} --search-s 0 --known known --json`);
   expect(JSON.parse(known.stdout.split("\n")[0] ?? "")).toMatchObject({ known: "lost", verdict: "violated" });
+});
+
+test("a plan of another machine finds its bug, and says where it was recorded only if it holds", async () => {
+  const { cwd, faultline, sim, use } = project();
+  const [path, target] = [join(cwd, "known/lost/plan.json"), join(cwd, "kv.ts")];
+  const note = `the plan was recorded on simulated machine 5, and this is machine ${presentMachine}`;
+  writeFileSync(path, JSON.stringify({ ...JSON.parse(readFileSync(path, "utf8")), machine: 5 }));
+  const failed = faultline("replay known/lost --json");
+  expect(failed).toMatchObject({ status: 1, stderr: expect.not.stringContaining(note) });
+  expect(readPlanFile(join(cwd, JSON.parse(failed.stdout).run))).not.toHaveProperty("otherMachine");
+
+  use("repaired");
+  const held = faultline("replay known/lost --json");
+  expect(held).toMatchObject({ status: 0, stderr: expect.stringContaining(`note     ${note}`) });
+  expect(JSON.parse(held.stdout)).toMatchObject({ verdict: "holds", recordedOnMachine: 5 });
+  expect(faultline(`${sim} --from kill.ts --known known`).stderr).toContain(`note     lost: ${note}`);
+  expect(await replayPlan(path, { target, out: join(cwd, "out") })).toMatchObject({ recordedOnMachine: 5 });
 });
 
 test("the manual's test fails after the edit, and passes after the repair", async () => {

@@ -2,8 +2,8 @@
  * Checks that a write is acknowledged within a time limit after healing. The limit begins when the repairs are done. The
  * result is unknown if the run ended earlier or no client tried to write.
  *
- * Before machine 5, simulated clients stop at the first write after the fault phase, even during the repairs. Only there
- * does such a write count.
+ * In the histories of earlier releases, simulated clients stop at the first write after the fault phase, even during the
+ * repairs. Only there does such a write count.
  */
 
 import { counted } from "../../../core/text.ts";

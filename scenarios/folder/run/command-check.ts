@@ -28,7 +28,7 @@ import type { Compared } from "../copy/old-or-new.ts";
 import { finalChecksOf, isDriver, kindOf, placesOf, type TestFolder } from "../folder.ts";
 import { checkRecording, historyCheck } from "../history/history-check.ts";
 import type { Recording } from "../history/recording.ts";
-import { type EndedCommand, outputMax } from "./command.ts";
+import type { EndedCommand } from "./command.ts";
 import { complaintsIn, errorBeforeNotices } from "./complaints.ts";
 import { brokenAssertion, type FailedCommand, type Ruling, reportsWrongData, rulingOnCommand } from "./contract.ts";
 import { type EarlyReport, unexcusedAmong } from "./early-report.ts";
@@ -183,16 +183,6 @@ export class CommandCheck {
     if (ending.type === "passed" && !isDriver(command.name)) this.noteEvidence();
     if (ending.type === "failed" && !ending.isReported) this.#noteFailure(command, ending.status, beside);
     if (ending.type === "hangs") this.noteHang(name);
-    if (ending.type === "floods") {
-      const text = `${name} prints more than ${outputMax.characters} characters, or more than ${outputMax.lines} lines or pieces`;
-      this.#add({
-        rule: "command-floods",
-        identity: name,
-        command: name,
-        text,
-        remedy: "if that is intended, send its output to /dev/null",
-      });
-    }
   }
 
   /** A command or a task has reached its time limit. */

@@ -7,14 +7,14 @@ import { sleep, type Work, waitFor } from "../../drive/work.ts";
 import { plainLineOf } from "../../log/lines.ts";
 import type { Conduct, FolderWorld, RunningCommand } from "./port.ts";
 
-/** In a world without budgets, a command that prints more is ended. Each write counts as at least one line. */
-export const outputMax = { characters: 16_000_000, lines: 200_000 };
+/** The most that a caller gets of a whole output. */
+const charactersMax = 16_000_000;
 const tailCharacters = 100_000;
 const tailPieces = 1_000;
 
 /** "killed": a fault has hit its machine. */
 export type Ending =
-  | { readonly type: "passed" | "killed" | "hangs" | "floods" }
+  | { readonly type: "passed" | "killed" | "hangs" }
   | { readonly type: "failed"; readonly status: ExitStatus; readonly isReported: boolean };
 
 /** One write of a command to its output. */
@@ -44,11 +44,11 @@ export interface EndedCommand {
 export function* runCommand(
   name: string,
   limitMs: number,
-  world: Pick<FolderWorld, "nowMs" | "later" | "start" | "lacksBudgets" | "mask">,
+  world: Pick<FolderWorld, "nowMs" | "later" | "start" | "mask">,
   { sparesBackground = false, keepsAll = false } = {},
 ): Work<EndedCommand> {
-  const keptCharacters = keepsAll ? outputMax.characters : tailCharacters;
-  const output = { text: "", characters: 0, lines: 0 };
+  const keptCharacters = keepsAll ? charactersMax : tailCharacters;
+  const output = { text: "" };
   const pieces: Printed[] = [];
   const startedMs = world.nowMs();
   let command: RunningCommand | undefined;
@@ -59,10 +59,6 @@ export function* runCommand(
         output.text =
           (output.text.length > 2 * keptCharacters ? output.text.slice(-keptCharacters) : output.text) + text;
         if (pieces.push({ atMs: world.nowMs(), text }) > 2 * tailPieces) pieces.splice(0, tailPieces);
-        if (!world.lacksBudgets) return;
-        output.characters += text.length;
-        output.lines += Math.max(1, text.split("\n").length - 1);
-        if (output.characters > outputMax.characters || output.lines > outputMax.lines) done({ type: "floods" });
       },
       onEnd(status, isReported = false) {
         if (status.type === "signal" && status.sender === "faultline") done({ type: "killed" });

@@ -17,7 +17,6 @@ import type { Untested } from "../../findings/untested.ts";
 import type { ProgramEvent } from "../../history/history.ts";
 import { type Fault, faultTable, isRepair, type PlannedFault } from "../../plan/faults.ts";
 import type { Destruction, PlannedCommands, PointFault } from "../../plan/folder-plan.ts";
-import { machineVersionOf } from "../../plan/machine-version.ts";
 import type { Plan } from "../../plan/plan.ts";
 import { comparedBesideDaemons, waitForBackground, workOfDaemons } from "../copy/background.ts";
 import { titleOf } from "../copy/copy.ts";
@@ -58,7 +57,6 @@ const endings = {
   passed: outcomeTexts.command.ok,
   killed: outcomeTexts.command.unknown,
   hangs: "killed at its time limit",
-  floods: "killed at the limit of its output",
 };
 
 /** This kill belongs to a failed sync, so a result does not count it. */
@@ -160,7 +158,7 @@ export class FolderRun implements OwnLoad {
     if (!this.#haveAllPassed || !(yield* this.#areUp(this.#services.awaitRest()))) return run.log.drop(faults);
     const fromMs = this.#world.nowMs();
     yield* this.#phase("drivers", all([this.#runDrivers(), this.#makeInTime(faults)]));
-    if (this.#hasControls)
+    if (this.#folder.services.length > 0)
       this.course = {
         allowError: this.#folder.allowError,
         excuseError: this.#folder.excuseError,
@@ -290,14 +288,9 @@ export class FolderRun implements OwnLoad {
     return this.#driven;
   }
 
-  /** Whether the services also have points during their outages, and after them. */
+  /** Whether the services also have points during their outages, and after them. Only the simulator plans those. */
   get #hasLatePoints(): boolean {
-    return this.#folder.services.length > 0 && machineVersionOf(this.#plan) >= 4;
-  }
-
-  /** The plan of a drill has no version of the machine. */
-  get #hasControls(): boolean {
-    return this.#hasLatePoints || (this.#folder.services.length > 0 && this.#plan.folder?.native === undefined);
+    return this.#folder.services.length > 0 && this.#plan.builds !== undefined;
   }
 
   /** The outages do not count against the time limit of a command that runs beside them. */
@@ -319,7 +312,7 @@ export class FolderRun implements OwnLoad {
     // A history is one timeline, so its calls cannot be undone.
     const isShared =
       this.#commands.sharesFiles || this.#folder.services.length > 0 || (historyFile?.readFrom(0).length ?? 0) > 0;
-    if (isShared || isExcepted(this.#folder, "separateChecks") || machineVersionOf(this.#plan) < 4) return undefined;
+    if (isShared || isExcepted(this.#folder, "separateChecks")) return undefined;
     return points?.saveFiles?.();
   }
 

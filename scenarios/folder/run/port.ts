@@ -55,8 +55,6 @@ export interface FolderWorld {
   readonly launch: (work: Work<unknown>) => void;
   /** Hides secrets in a whole line of a command, which can come in several writes. */
   readonly mask?: (line: string) => string;
-  /** Such a world relies on the limit for the output of each command. */
-  readonly lacksBudgets?: boolean;
   /** The world calls `history.look` of its `FolderRun` when the file may have changed. Absent: it is not checked. */
   readonly historyFile?: HistoryFile | undefined;
   /** Starts that command on the machine "test", which is up, or in its container as soon as that is up. */

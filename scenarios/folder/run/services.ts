@@ -7,7 +7,6 @@ import type { MakeFault } from "../../drive/server.ts";
 import { sleep, type Work } from "../../drive/work.ts";
 import type { Untested } from "../../findings/untested.ts";
 import type { Fault } from "../../plan/faults.ts";
-import { machineVersionOf } from "../../plan/machine-version.ts";
 import type { Plan } from "../../plan/plan.ts";
 import { type TestFolder, victimsOf } from "../folder.ts";
 import { untestedOfSharing } from "../shared-trees.ts";
@@ -35,8 +34,6 @@ export class Services {
   readonly #folder: TestFolder;
   readonly #world: FolderWorld;
   readonly #makeFault: MakeFault;
-  /** The plan has at least version 5 of the machine. */
-  readonly #followsDocker: boolean;
   #ends: ServiceEnd[] = [];
   /** The first line `antithesis_setup`. */
   #report: { readonly name: string; readonly atMs: number; readonly isLate: boolean } | undefined;
@@ -44,7 +41,7 @@ export class Services {
   #finished: string | undefined;
   #haveStarted = false;
   #isSetUp = false;
-  /** Undefined for a simulated plan before version 4 of the machine, whose first start has the rules of a recovery. */
+  /** Undefined for a folder without services. */
   readonly #firstStart: FirstStart | undefined;
   /** By service: its failures in a row that came soon after their starts, and the time of its next start. */
   readonly #loops = new Map<string, { readonly failures: number; readonly dueMs: number }>();
@@ -63,12 +60,10 @@ export class Services {
     this.#folder = folder;
     this.#world = world;
     this.#makeFault = makeFault;
-    this.#followsDocker = machineVersionOf(plan) >= 5;
     this.#jobs = new Set(plan.commands?.jobs);
     this.#policy = new RestartPolicy(folder);
-    const isOld = plan.folder?.native !== undefined && machineVersionOf(plan) < 4;
-    const isNeeded = folder.services.some(({ isTask, after }) => !isOld || isTask || after);
-    this.#firstStart = isNeeded ? new FirstStart(folder, world, (name) => this.#restart(name)) : undefined;
+    this.#firstStart =
+      folder.services.length > 0 ? new FirstStart(folder, world, (name) => this.#restart(name)) : undefined;
   }
 
   /** The time of a report for which the commands have not waited. */
@@ -99,7 +94,7 @@ export class Services {
       ...ended.map(untestedOfFinal),
       ...Array.from(this.#firstStart?.unchecked ?? [], untestedOfHealth),
       ...this.#policy.untested.values(),
-      ...untestedOfSharing(this.#folder, !this.#followsDocker),
+      ...untestedOfSharing(this.#folder),
     ];
   }
 
@@ -110,13 +105,13 @@ export class Services {
 
   /** Whether that container runs only once, and so gets no faults. */
   isJob(name: string): boolean {
-    return this.#followsDocker && this.#jobs.has(name);
+    return this.#jobs.has(name);
   }
 
   /** Whether that service stays down. */
   hasFinished(name: string): boolean {
     if (this.#final.has(name) || this.#down.has(name)) return true;
-    return this.#firstStart ? this.#firstStart.stateOf(name) === "done" : name === this.#finished;
+    return this.#firstStart?.stateOf(name) === "done";
   }
 
   /** False while that service waits for another, and after it has done its work. */
@@ -147,8 +142,8 @@ export class Services {
     if (isDone)
       this.#world.onFirstEnd?.(`service  ${name} has ended with exit code 0, so it stays down and gets no more faults`);
     if (this.hasFinished(name)) return;
-    if (this.#followsDocker && manager !== undefined) this.#policy.noteEarlyExit(end);
-    else if (this.#followsDocker && this.#policy.leavesDown(end)) {
+    if (manager !== undefined) this.#policy.noteEarlyExit(end);
+    else if (this.#policy.leavesDown(end)) {
       if (!this.isJob(name)) onLost?.();
       this.#down.add(name);
       return;
@@ -160,7 +155,7 @@ export class Services {
     this.#ends.push(end);
     this.#world.later(this.#pauseMsAfter(end), () => {
       // If a repair has started it meanwhile, its next end has its own pause.
-      if (this.#firstStart === undefined || this.#lastEnds.get(name) === end) this.#restart(name);
+      if (this.#lastEnds.get(name) === end) this.#restart(name);
     });
   }
 
@@ -169,7 +164,7 @@ export class Services {
     if (isTask || container === undefined) return false;
     if (this.isJob(end.name)) return isSuccess(end.status);
     // A job often copies the keys of a server.
-    const hasUnusedPorts = this.#followsDocker && !hasFaults && !end.hasListened;
+    const hasUnusedPorts = !hasFaults && !end.hasListened;
     return isFinal(end, hasUnusedPorts ? { ...container, hasPorts: false } : container, hasFaults);
   }
 
@@ -179,14 +174,14 @@ export class Services {
     const goesOn =
       last !== undefined && (hasListened || !isSuccess(status)) && nowMs < last.dueMs + this.#folder.startMs;
     const failures = goesOn ? last.failures + 1 : 1;
-    const pauseMs = this.#firstStart !== undefined && failures > restartsMax ? pauseMsMax : restartMs;
+    const pauseMs = failures > restartsMax ? pauseMsMax : restartMs;
     this.#loops.set(name, { failures, dueMs: nowMs + pauseMs });
     return pauseMs;
   }
 
   /** Waits for a report. If none comes within `setupMs`, it waits until the services stay up. */
   *awaitStart(setupMs = 0): Work<readonly StartProblem[]> {
-    const problems = yield* this.#firstStart?.awaitStart(setupMs) ?? this.#awaitOldStart(setupMs);
+    const problems = this.#firstStart ? yield* this.#firstStart.awaitStart(setupMs) : [];
     this.#haveStarted = true;
     return problems;
   }
@@ -200,16 +195,6 @@ export class Services {
 
   #restart(target: string): void {
     this.#world.launch(this.#makeFault({ fault: "restart", target }));
-  }
-
-  *#awaitOldStart(setupMs: number): Work<readonly ServiceEnd[]> {
-    const { nowMs, later } = this.#world;
-    const mayReport = (): boolean => nowMs() < setupMs && this.#looping.length < this.#folder.services.length;
-    while (this.#report === undefined && mayReport()) yield* sleep(later, restartMs);
-    const isReported = this.#report !== undefined;
-    // Meanwhile, a service that has just ended comes back.
-    if (isReported) yield* sleep(later, restartMs);
-    return isReported ? [] : yield* this.#stayUp();
   }
 
   /** A service need not report again after a fault, so it gets the time that its first start has taken. */

@@ -57,10 +57,8 @@ export const withCommands = <Kind extends Plan>(plan: Kind, changes: Partial<Pla
 });
 
 /** Says why the plan cannot run on this folder. */
-export function misfitOf({ commands, members, machine = 4 }: Plan, folder: TestFolder): string | undefined {
+export function misfitOf({ commands, members }: Plan, folder: TestFolder): string | undefined {
   if (commands === undefined) return "the plan is not one of a folder";
-  if (machine < 4 && commands.pointFaults.some(({ state }) => state !== undefined))
-    return "the plan names a crash state, which needs machine 4";
   const names = [commands.first ?? [], commands.starts.map(({ name }) => name)].flat();
   const missing = names.find((name) => !folder.commands.includes(name));
   if (missing !== undefined) return `the plan needs the command ${missing}`;

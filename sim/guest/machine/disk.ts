@@ -24,10 +24,9 @@ import {
   type TreeError,
   type TreeNode,
 } from "../../../scenarios/disk/file-tree.ts";
-import { pageBytes, pagesAround } from "../../../scenarios/disk/pages.ts";
+import { pagesAround } from "../../../scenarios/disk/pages.ts";
 import { fileSizesOf, restoreImage, type TreeImage } from "../../../scenarios/disk/tree-image.ts";
 import type { FileSystemKind, Hazard } from "../../../scenarios/plan/hazards.ts";
-import { type MachineVersion, newestMachine } from "../../../scenarios/plan/machine-version.ts";
 import type { Clock } from "./clock.ts";
 import { errno } from "./errno.ts";
 import { Locks } from "./locks.ts";
@@ -43,8 +42,6 @@ export interface DiskOptions {
   readonly faults: CallFaults;
   readonly syncMs: { readonly min: number; readonly max: number };
   readonly random: Random;
-  /** Default: the newest. */
-  readonly version?: MachineVersion;
   /** Absent: ext4. */
   readonly fileSystem?: FileSystemKind | undefined;
   readonly hazards?: readonly Hazard[] | undefined;
@@ -127,8 +124,6 @@ const runtimeCache = /\/(?:__pycache__|hsperfdata_[^/]*|node-compile-cache|node_
 
 export class Disk {
   readonly tree: FileTree;
-  /** On the versions 1 and 2 of the machine, files have no holes, O_DIRECT means nothing, and O_SYNC covers the whole file. */
-  readonly isSimplified: boolean;
   /** The number of syncs of files that a fault has made fail. */
   failedSyncs = 0;
   readonly locks: Locks;
@@ -159,33 +154,22 @@ export class Disk {
     this.#options = options;
     this.#syncRandom = windowed(options.random.fork("sync"), options);
     const nowMs = (): number => Math.floor(options.clock.wallUs / 1_000);
-    const blockBytes = options.hazards?.includes("tornAppends") ? pageBytes : undefined;
-    this.isSimplified = (options.version ?? newestMachine) < 3;
     this.locks = options.base?.locks ?? new Locks();
     if (options.base !== undefined) {
       this.tree = options.base.tree;
       this.mappings = options.base.mappings;
       return;
     }
-    const hooks = {
+    this.tree = new FileTree({
       beforeWriteBack: (file: FileNode) => this.mappings?.beforeSync(file),
       onUnused: (file: FileNode) => this.mappings?.afterLastUse?.(file),
-    };
-    this.tree = new FileTree({
-      ...(!this.isSimplified && hooks),
-      version: options.version,
       kind: options.fileSystem ?? "ext4",
-      blockBytes,
       nowMs,
       nextInode: () => ++this.#inodes,
     });
     this.tree.add({ directory: this.tree.root, name: "tmp" }, this.tree.newDirectory(0o1777));
     this.tree.add({ directory: this.tree.root, name: "dev" }, this.tree.newDirectory(0o755));
     this.tree.syncAll();
-  }
-
-  get version(): MachineVersion {
-    return this.#options.version ?? newestMachine;
   }
 
   /** Gives a disk that no process has used the files of that image. */
@@ -273,7 +257,6 @@ export class Disk {
   /** As fallocate(2). */
   allocate(file: FileNode, allocation: Allocation): TreeError | undefined {
     const { type, start, end, keepsSize } = allocation;
-    if (this.isSimplified && !keepsSize) return this.resize(file, Math.max(end, file.content.size));
     const moves = type === "collapse" || type === "insert";
     if (moves) this.looks.note({ at: "bytes", node: file, ...wholeFile });
     const changed = type === "reserve" ? undefined : moves ? wholeFile : pagesAround({ start, end });
@@ -326,11 +309,6 @@ export class Disk {
       if (call === "sync") this.failedSyncs += 1;
     };
     return { call, path: pathOf(node) || (node.lower ? "/" : ""), range, apply, fail };
-  }
-
-  /** For a write with O_SYNC, and for other syncs that a simplified disk extends to the whole file. */
-  syncOfRange(file: FileNode, request: SyncRequest & { readonly range: Range }): Change {
-    return this.syncOf(file, this.isSimplified ? {} : request);
   }
 
   /** Call it before a call that takes no time and meets no fault. It may end the process. */

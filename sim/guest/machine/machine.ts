@@ -4,7 +4,6 @@
 
 import type { Meter } from "../../../scenarios/budget/meter.ts";
 import type { ConnectionObserver } from "../../../scenarios/folder/requests/requests.ts";
-import type { MachineVersion } from "../../../scenarios/plan/machine-version.ts";
 import type { Clock } from "./clock.ts";
 import type { Disk } from "./disk.ts";
 import type { Address } from "./net/addresses.ts";
@@ -13,7 +12,6 @@ import type { Stalls } from "./stalls.ts";
 import type { Timeline } from "./timeline.ts";
 
 export interface Machine {
-  readonly version: MachineVersion;
   readonly name: string;
   readonly ip: number;
   readonly timeline: Timeline;

@@ -67,8 +67,6 @@ interface SiteState {
 }
 
 export class Stalls {
-  /** The guest reports its sites even without a stall. See `notesLandmarks` of a plan. */
-  seesAllPasses = false;
   readonly #isOwnFunction: (name: string) => boolean;
   /** Each site has its own stream, so a stall with a narrower range makes the same decisions there. */
   #active: { readonly stall: Stall; readonly sites: Map<number, SiteState> }[] = [];
@@ -83,7 +81,7 @@ export class Stalls {
 
   /** Whether the guest must report the sites that it passes. */
   get isActive(): boolean {
-    return this.#active.length > 0 || this.hasRules || this.seesAllPasses;
+    return this.#active.length > 0 || this.hasRules;
   }
 
   get hasRules(): boolean {

@@ -3,22 +3,16 @@
  * removes would shift all later numbers, and the rest of the run would differ. So a new sequence starts at fixed times.
  */
 import type { Random } from "../../../core/index.ts";
-import { type MachineVersion, newestMachine } from "../../../scenarios/plan/machine-version.ts";
 import type { Timeline } from "./timeline.ts";
 
 const windowMs = 100;
 
-interface Timed {
-  readonly timeline: Timeline;
-  readonly version?: MachineVersion | undefined;
-}
-
 /**
  * Returns a stream whose numbers depend only on the window of time, and on how many it has given in that window. Its forks
- * are those of `random`. Machines before version 3 get `random` itself.
+ * are those of `random`.
  */
-export const windowed = (random: Random, { timeline, version = newestMachine }: Timed): Random =>
-  version < 3 ? random : new WindowedRandom(random, timeline);
+export const windowed = (random: Random, { timeline }: { readonly timeline: Timeline }): Random =>
+  new WindowedRandom(random, timeline);
 
 class WindowedRandom implements Random {
   readonly #parent: Random;

@@ -2,7 +2,6 @@
  * Runs a guest on a machine without a world around it.
  */
 
-import { type MachineVersion, newestMachine } from "../../../scenarios/plan/machine-version.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 import { SimRandom } from "../../random.ts";
 import type { Machine } from "../machine/machine.ts";
@@ -27,10 +26,9 @@ export interface LoneOutcome {
 /** A machine without faults and without peers, which has an empty data directory. */
 export function machineWithData(
   { name, ip }: Pick<Machine, "name" | "ip"> = { name: "lone", ip: 0x0a00_0001 },
-  version: MachineVersion = newestMachine,
   disk: Pick<Plan, "hazards" | "fileSystem"> = {},
 ): Machine {
-  const machine = { ...loneMachine(0, version, disk), name, ip, stalls: new Stalls(() => true) };
+  const machine = { ...loneMachine(0, disk), name, ip, stalls: new Stalls(() => true) };
   const { tree } = machine.disk;
   machine.network.addHost(name, ip);
   tree.add({ directory: tree.root, name: homePath.slice(1) }, tree.newDirectory(0o700));

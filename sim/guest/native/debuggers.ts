@@ -13,6 +13,7 @@ import { writeCore } from "./core-file.ts";
 import { rootOf } from "./files/root.ts";
 import type { Kernel } from "./kernel/kernel.ts";
 import { realMappingsOf } from "./kernel/system-files.ts";
+import { addresses } from "./linux/addresses.ts";
 import { must } from "./linux/supervisor.ts";
 import { RealTracee, type Tracee } from "./linux/tracee.ts";
 
@@ -97,7 +98,7 @@ function showAuxiliaryVector(tracee: Tracee, vector: Buffer): void {
   const [setMemory, wholeMap, mapBytes, sameProgram] = [35, 14, 104, -1];
   const vectorAt = tracee.share(Buffer.alloc(0)) + mapBytes;
   // `struct prctl_mm_map` also has the bounds of the code, the data, the heap, the stack and the arguments. Only ps shows them.
-  const bounds = longs(tracee.addresses.codeAt, ...Array.from({ length: 10 }, () => tracee.addresses.codeAt + 1));
+  const bounds = longs(addresses.codeAt, ...Array.from({ length: 10 }, () => addresses.codeAt + 1));
   const map = Buffer.concat([bounds, longs(vectorAt), ints(vector.length, sameProgram), vector]);
   must(tracee.call("prctl", setMemory, wholeMap, tracee.share(map), mapBytes), "PR_SET_MM_MAP");
 }

@@ -92,9 +92,9 @@ export class ProcessLogs {
   }
 
   #log(process: Process, line: string, isPiped = false): void {
-    if (line.startsWith(ownWarning) && this.#reader.machine.version >= 4) return;
+    if (line.startsWith(ownWarning)) return;
     // A terminal adds a carriage return.
-    const plain = this.#reader.machine.version >= 5 ? line.replace(/\r+$/, "") : line;
+    const plain = line.replace(/\r+$/, "");
     const original = isPiped ? -1 : this.#piped.indexOf(plain);
     if (original >= 0) return void this.#piped.splice(original, 1);
     if (isPiped && this.#piped.push(plain) > pipedLinesMax) this.#piped.shift();

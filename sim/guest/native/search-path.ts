@@ -6,7 +6,6 @@
 import { existsSync, readFileSync, realpathSync, statSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
 import { isExecutable, isReadable } from "../../../reports/paths.ts";
-import type { MachineVersion } from "../../../scenarios/plan/machine-version.ts";
 
 /** A build lies in a cache whose path differs between users, so guests see it here. */
 export const buildFolder = "/usr/local/bin";
@@ -32,23 +31,23 @@ export const findProgram = (word: string): string | undefined =>
 const known = new Map<string, SearchPath>();
 
 /** @param builds the names of the programs that Faultline has compiled */
-export function searchPathOf(words: readonly string[], builds: readonly string[], version: MachineVersion): SearchPath {
-  const key = JSON.stringify([process.env["PATH"], words, builds, version]);
-  const path = known.get(key) ?? newSearchPath(words, builds, version);
+export function searchPathOf(words: readonly string[], builds: readonly string[]): SearchPath {
+  const key = JSON.stringify([process.env["PATH"], words, builds]);
+  const path = known.get(key) ?? newSearchPath(words, builds);
   known.set(key, path);
   return path;
 }
 
-function newSearchPath(words: readonly string[], builds: readonly string[], version: MachineVersion): SearchPath {
+function newSearchPath(words: readonly string[], builds: readonly string[]): SearchPath {
   const parts = words.flatMap(partsOf);
-  const all = version >= 3 ? [...parts, ...impliedBy([...new Set([...words, ...parts])])] : parts;
+  const all = [...parts, ...impliedBy([...new Set([...words, ...parts])])];
   const programs = all
     .filter((name) => /^\w[\w.+-]*$/.test(name) && !builds.includes(name))
     .flatMap((name) => {
       const [found, usual] = [findProgram(name), findIn(standardFolders, name)];
       if (found === undefined) return [];
       const isUsual = usual !== undefined && realpathSync(usual) === realpathSync(found);
-      return isUsual && !(version >= 3 && isInVirtualEnvironment(found)) ? [] : found;
+      return isUsual && !isInVirtualEnvironment(found) ? [] : found;
     });
   return { folders: [...new Set([...programs.map((path) => dirname(path)), ...standardFolders])], programs };
 }

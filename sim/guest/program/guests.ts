@@ -8,7 +8,6 @@ import { messageOf } from "../../../core/text.ts";
 import { CallFaults } from "../../../scenarios/disk/call-faults.ts";
 import { type Assertion, Assertions } from "../../../scenarios/drive/assertions.ts";
 import type { Untested } from "../../../scenarios/findings/untested.ts";
-import { newestMachine } from "../../../scenarios/plan/machine-version.ts";
 import { GoTests, type TestEvent } from "../../../scenarios/program/go/go-tests.ts";
 import { HostError } from "../../../scenarios/program/run-errors.ts";
 import { SimRandom } from "../../random.ts";
@@ -71,7 +70,6 @@ export class Guests {
     const [name, ip] = [options.name.toLowerCase().replace(/[^a-z\d]+/g, "-"), firstIp + this.#all.length];
     const stalls = new Stalls((caller) => !unstalled.test(caller));
     const machine: Machine = {
-      version: newestMachine,
       name,
       ip,
       timeline,

@@ -174,7 +174,7 @@ export class FileCalls {
         this.#disk.changeAtOnce({ call: "write", path: pathOf(node), apply }) || memory.set32(countAt, bytes.length)
       );
     }
-    const sync = () => this.#disk.syncOfRange(node, { handle, range: { start: offset, end: offset + bytes.length } });
+    const sync = () => this.#disk.syncOf(node, { handle, range: { start: offset, end: offset + bytes.length } });
     const next = open.isSynchronous ? sync : undefined;
     const result = this.#calls.begin({ call: "write", path: pathOf(node), apply, next });
     // The guest goes on while the call waits, and may move the bytes.
@@ -185,7 +185,6 @@ export class FileCalls {
   /** The guest names only the end of the range, so all holes before it get blocks. */
   #allocate({ node, isWritable }: OpenFile, end: number, keepsSize: boolean): number {
     if (node.type !== "file" || !isWritable) return errno.EBADF;
-    if (this.#disk.isSimplified && end <= node.content.size) return 0;
     const apply = () => this.#disk.allocate(node, { type: "reserve", start: 0, end, keepsSize });
     return (
       (keepsSize ? 0 : this.#refusalOfEnd(node, end)) ||

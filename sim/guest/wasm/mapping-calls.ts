@@ -50,7 +50,7 @@ export function mappingCalls(guest: Guest, calls: DiskCalls): HostCalls {
       const { file, handle, offset, length, kind } = mapping;
       const range = { start: offset + at - mapping.at, end: offset + length };
       return waits && kind !== "private"
-        ? calls.begin(guest.machine.disk.syncOfRange(file, { handle, isDataOnly: true, range }))
+        ? calls.begin(guest.machine.disk.syncOf(file, { handle, isDataOnly: true, range }))
         : 0;
     },
   };

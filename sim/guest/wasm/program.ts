@@ -5,7 +5,6 @@
 
 import { setFlagsFromString } from "node:v8";
 import { CallFaults } from "../../../scenarios/disk/call-faults.ts";
-import { type MachineVersion, newestMachine } from "../../../scenarios/plan/machine-version.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 import { HostError } from "../../../scenarios/program/run-errors.ts";
 import { SimRandom } from "../../random.ts";
@@ -127,7 +126,6 @@ export class Program {
 
 export function loneMachine(
   startMs: number,
-  version: MachineVersion = newestMachine,
   { hazards, fileSystem }: Pick<Plan, "hazards" | "fileSystem"> = {},
 ): Machine {
   const [name, timeline, random] = ["lone", new Timeline(), new SimRandom(0)];
@@ -135,13 +133,12 @@ export function loneMachine(
   const faults = new CallFaults(timeline.later, () => undefined);
   const settings = { minDelayNs: 0, maxDelayNs: 0, lossPpm: 0, bytesPerSecond: 0 };
   return {
-    version,
     name,
     ip: 1,
     timeline,
     clock,
-    network: new Network({ timeline, random, settings, version }),
-    disk: new Disk({ version, timeline, clock, name, faults, syncMs: { min: 0, max: 0 }, random, hazards, fileSystem }),
+    network: new Network({ timeline, random, settings }),
+    disk: new Disk({ timeline, clock, name, faults, syncMs: { min: 0, max: 0 }, random, hazards, fileSystem }),
     stalls: new Stalls(() => false),
   };
 }

@@ -14,7 +14,6 @@ import type { OnMissedLimit } from "../../../scenarios/drive/run-on.ts";
 import { atOnce, launch, ready, type Work, waitFor } from "../../../scenarios/drive/work.ts";
 import type { Belief } from "../../../scenarios/history/trace.ts";
 import { type Goroutine, goroutinesIn } from "../../../scenarios/log/go-stacks.ts";
-import { machineVersionOf } from "../../../scenarios/plan/machine-version.ts";
 import type { PlannedMember } from "../../../scenarios/plan/plan.ts";
 import { Clock } from "../machine/clock.ts";
 import { Disk } from "../machine/disk.ts";
@@ -96,9 +95,7 @@ export abstract class GuestNode {
     clock.skew(stage.random.fork(`clock/${name}`), ip);
     network.addHost(name, ip);
     const random = stage.random.fork(`disk/${name}`);
-    const version = machineVersionOf(plan);
     const disk = new Disk({
-      version,
       timeline,
       clock,
       name,
@@ -108,8 +105,8 @@ export abstract class GuestNode {
       hazards: plan.hazards,
       fileSystem: plan.fileSystem,
     });
-    const meter = stage.budgets?.meterOf(name);
-    this.machine = { version, name, ip, timeline, network, clock, disk, meter, stalls: new Stalls(isOwn) };
+    const meter = stage.budgets.meterOf(name);
+    this.machine = { name, ip, timeline, network, clock, disk, meter, stalls: new Stalls(isOwn) };
     this.resetDrift();
   }
 
@@ -171,8 +168,7 @@ export abstract class GuestNode {
     this.hasEmptyDisk = false;
     stage.started(name);
     const random = this.#starts === 0 ? stage.random : this.#laterRandom;
-    if (!this.#hasBooted && this.machine.version >= 3)
-      this.machine.clock.beginBoot(random.fork(`boot/${name}/${this.#starts}`));
+    if (!this.#hasBooted) this.machine.clock.beginBoot(random.fork(`boot/${name}/${this.#starts}`));
     this.#hasBooted = true;
     this.process = this.launch({
       machine: this.machine,

@@ -14,7 +14,7 @@ import type { GuestWorld } from "./world.ts";
 export function resultOfWorld(world: GuestWorld): Omit<RunResult, "wallMs"> {
   const { run, server, ending, obstacle = "the run ended early" } = world;
   const { target, tested } = server.origin;
-  const met = world.budgets?.excess;
+  const met = world.budgets.excess;
   // The check `leaks` repeats the plan many times, and says itself that it has met a limit.
   const excess = met && run.isComplete && mayBeData(met) && world.leaks?.hasRepeated ? undefined : met;
   // A script can also leave the simulation during the checks after its plan.
@@ -35,7 +35,7 @@ export function resultOfWorld(world: GuestWorld): Omit<RunResult, "wallMs"> {
   };
   const result = server.absences?.judge(needing, world.obstacle) ?? needing;
   const { digest, events, atMs } = ending;
-  const largeBudgets = (isFaultless(world.plan) && world.budgets?.demanded) || [];
+  const largeBudgets = isFaultless(world.plan) ? world.budgets.demanded : [];
   return {
     ...result,
     ...(largeBudgets.length > 0 && { baseline: { ...result.baseline, largeBudgets } }),
@@ -60,7 +60,7 @@ export function resultOfWorld(world: GuestWorld): Omit<RunResult, "wallMs"> {
 function checksOfHistory({ plan, run, isStopped, obstacle, budgets }: GuestWorld): readonly CheckResult[] {
   const { history } = run.recorder;
   if (run.isComplete) return checkRun(history, plan);
-  if (budgets?.isExceeded && run.hasBegun) return checkRun(history, plan).filter(precedesExcess);
+  if (budgets.isExceeded && run.hasBegun) return checkRun(history, plan).filter(precedesExcess);
   const soFar = isStopped && obstacle === undefined ? checkRun(history, plan, prefixBudget) : [];
   return soFar.filter(({ verdict }) => verdict === "violated");
 }

@@ -26,8 +26,7 @@ export interface Stage {
   /** Its times are those of the timeline. */
   readonly diskUses: DiskUses;
   readonly logs: NodeLogs;
-  /** Undefined before version 4 of the machine. */
-  readonly budgets: Budgets | undefined;
+  readonly budgets: Budgets;
   /** See `WorldOptions`. */
   readonly launch?: Launcher | undefined;
   readonly emit: (event: NodeEvent) => void;

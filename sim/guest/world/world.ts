@@ -23,7 +23,6 @@ import type { Inquiry } from "../../../scenarios/folder/search/points.ts";
 import type { TraceEvent } from "../../../scenarios/history/trace.ts";
 import type { InvariantGuard } from "../../../scenarios/invariants/guard.ts";
 import type { Goroutine } from "../../../scenarios/log/go-stacks.ts";
-import { machineVersionOf } from "../../../scenarios/plan/machine-version.ts";
 import type { CriticalMoment } from "../../../scenarios/plan/moments.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 import type { Overrun } from "../../../scenarios/run.ts";
@@ -94,14 +93,13 @@ export class GuestWorld<Described extends GuestServer = GuestServer> implements 
   readonly timeline = new Timeline();
   readonly run: Run;
   readonly server: Described;
-  /** Undefined for folders, and for old plans of native guests. */
+  /** Undefined for folders. */
   readonly leaks: LeakSearch | undefined;
   /** Only if the run is recorded. */
   readonly trace: TraceRecorder | undefined;
   readonly logs = new NodeLogs((event) => this.#emit(event));
   readonly runLog = new RunLog();
-  /** Undefined before version 4 of the machine. */
-  readonly budgets: Budgets | undefined;
+  readonly budgets: Budgets;
   /** A search counts those that its runs meet. */
   readonly assertions = new Assertions();
   /** The goroutines of each node before the first call. */
@@ -143,7 +141,6 @@ export class GuestWorld<Described extends GuestServer = GuestServer> implements 
       timeline,
       random: random.fork("links"),
       settings: clientLink,
-      version: machineVersionOf(plan),
       hazards: plan.hazards,
       tapsOf: this.#tapsOf,
     });
@@ -158,10 +155,12 @@ export class GuestWorld<Described extends GuestServer = GuestServer> implements 
       },
     );
     const onExcess = ({ text }: Violation): void => stage.giveUp(text);
-    this.budgets =
-      machineVersionOf(plan) >= 4
-        ? new Budgets({ defaults: simulatedBudgets, large: largeBudgets, nowMs: () => timeline.nowMs, onExcess })
-        : undefined;
+    this.budgets = new Budgets({
+      defaults: simulatedBudgets,
+      large: largeBudgets,
+      nowMs: () => timeline.nowMs,
+      onExcess,
+    });
     const stage: Stage = {
       ...{ plan, random, timeline, network, diskFaults, diskUses, nowMs, logs: this.logs, budgets: this.budgets },
       ...{ log: this.#log, notice: this.#notice, ended: this.#noteEnd },
@@ -176,7 +175,7 @@ export class GuestWorld<Described extends GuestServer = GuestServer> implements 
     };
     this.#stage = stage;
     this.server = kind.create(stage);
-    if (this.budgets !== undefined) connectBudgets(this.budgets, this.server, stage);
+    connectBudgets(this.budgets, this.server, stage);
     const { nodes, store } = this.server;
     const leakWorld: LeakWorld = {
       ...stage,
@@ -186,8 +185,7 @@ export class GuestWorld<Described extends GuestServer = GuestServer> implements 
       calm: this.calm,
       run: (again, repetition) => this.run.repeat(again, repetition),
     };
-    const isCounted =
-      nativeOf(plan) === undefined || (plan.folder === undefined && machineVersionOf(plan) >= (plan.store ? 4 : 5));
+    const isCounted = nativeOf(plan) === undefined || plan.folder === undefined;
     this.leaks = isCounted ? new LeakSearch(leakWorld) : undefined;
     this.run = new Run(plan, this.server, {
       ...{ nowMs, later: timeline.later, launch, logs: this.logs, mask: masked },
@@ -196,7 +194,7 @@ export class GuestWorld<Described extends GuestServer = GuestServer> implements 
       offers: {
         activity: activityMeterOf(nodes, network),
         holdings: this.leaks ?? {
-          lack: "a native program has this check only in a new plan of a store file or of etcd",
+          lack: "a native program has this check only in a plan of a store file or of etcd",
         },
       },
       missed: (limit) => this.#missed(limit, options.runsOnAfter),
@@ -229,7 +227,7 @@ export class GuestWorld<Described extends GuestServer = GuestServer> implements 
   readonly reportProgress = (): void => {
     const lines = this.#onProgress && this.runLog.takeDue();
     if (lines !== undefined)
-      this.#onProgress?.({ ...this.#position, ...activityOf(this.run.recorder.history, this.budgets?.busiest), lines });
+      this.#onProgress?.({ ...this.#position, ...activityOf(this.run.recorder.history, this.budgets.busiest), lines });
   };
 
   get #position(): RunPosition {
@@ -334,18 +332,17 @@ export class GuestWorld<Described extends GuestServer = GuestServer> implements 
   }
 
   #begin(): void {
-    const { plan, run, server } = this;
+    const { run, server } = this;
     const initial = server.nodes.filter(({ membership }) => membership === "now");
     this.#zeroMs = this.timeline.nowMs;
     // Programs that make their own load begin their history before they have started.
-    if (server.ownLoad === undefined) this.budgets?.endFirstStart();
+    if (server.ownLoad === undefined) this.budgets.endFirstStart();
     run.begin(
       { world: "sim", ...server.origin },
       initial.flatMap(({ name, process }) => (process ? name : [])),
     );
     for (const { name: member, belief } of initial)
       if (belief) run.record({ type: "role", atMs: 0, member, ...belief });
-    if (plan.notesLandmarks) for (const node of server.nodes) node.machine.stalls.seesAllPasses = true;
     server.begin?.();
     for (const node of server.nodes) this.calm.set(node, node.goroutines());
     this.leaks?.countCalm();
@@ -354,7 +351,7 @@ export class GuestWorld<Described extends GuestServer = GuestServer> implements 
   readonly #noteEnd = (name: string, end: End): void => {
     const limit = limitOf(name, end.log);
     const excess = this.server.store && heapExcessOf(name, end.log);
-    if (excess !== undefined) this.budgets?.exceed(excess);
+    if (excess !== undefined) this.budgets.exceed(excess);
     if (limit !== undefined) this.obstacle = limit;
     else if (!this.run.hasBegun) {
       const remedy = isSuccess(end.status) ? "; if it has become a daemon, keep it in the foreground" : "";

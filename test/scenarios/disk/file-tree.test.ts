@@ -2,7 +2,8 @@ import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import type { FileContent } from "../../../scenarios/disk/file-content.ts";
 import { type FileNode, FileTree } from "../../../scenarios/disk/file-tree.ts";
-import type { FileSystemKind } from "../../../scenarios/plan/hazards.ts";
+import type { LossRandom } from "../../../scenarios/disk/power-loss.ts";
+import type { FileSystemKind, LossKind } from "../../../scenarios/plan/hazards.ts";
 import { SimRandom } from "../../../sim/random.ts";
 import { logDiskSuite } from "../../contract/log-disk.suite.ts";
 
@@ -10,16 +11,22 @@ import { logDiskSuite } from "../../contract/log-disk.suite.ts";
 const worstCase = { below: () => 0 };
 const textOf = (content: FileContent): string => Buffer.from(content.read(0, content.size)).toString();
 const newTree = (kind: FileSystemKind): FileTree => new FileTree({ kind, nowMs: () => 0, nextInode: () => 1 });
-/** Before version 4, a file meets a power loss by itself. */
-const newContent = (): FileContent =>
-  new FileTree({ kind: "posix", version: 3, nowMs: () => 0, nextInode: () => 1 }).newFile(0o600).content;
-const losesAll = { kind: "all", random: worstCase } as const;
 
 function addFile(tree: FileTree, name: string, text: string): FileNode {
   const file = tree.newFile(0o600);
   expect(tree.add({ directory: tree.root, name }, file)).toBeUndefined();
   tree.write(file, 0, Buffer.from(text));
   return file;
+}
+
+/** An empty file with a durable name. `losePower` returns the number of bytes that it has lost. */
+function loneFile() {
+  const tree = newTree("posix");
+  const { content } = addFile(tree, "a", "");
+  tree.syncAll();
+  const losePower = (kind: LossKind = "all", random: LossRandom = worstCase) =>
+    tree.losePower(random, kind).files.get("/a")?.lostBytes;
+  return { content, losePower };
 }
 
 function fileOf(tree: FileTree, name: string): FileNode {
@@ -87,7 +94,7 @@ test("a file reads like a plain buffer, and a power loss returns it to its last 
   const resized = (bytes: Buffer, size: number): Buffer => Buffer.concat([bytes, Buffer.alloc(size)], size);
   await fc.assert(
     fc.property(fc.array(change), (changes) => {
-      const content = newContent();
+      const { content, losePower } = loneFile();
       let [current, synced]: [Buffer, Buffer] = [Buffer.alloc(0), Buffer.alloc(0)];
       for (const each of changes) {
         if (each === "sync") {
@@ -103,28 +110,28 @@ test("a file reads like a plain buffer, and a power loss returns it to its last 
         }
       }
       expect(current.equals(content.read(0, 1e6))).toBe(true);
-      content.losePower(losesAll);
+      losePower();
       expect(synced.equals(content.read(0, 1e6))).toBe(true);
     }),
   );
 });
 
 test("a sync does not cover a write that began after it", () => {
-  const content = newContent();
+  const { content, losePower } = loneFile();
   content.write(0, Buffer.from("early"));
   const endSync = content.beginSync();
   content.write(5, Buffer.from("late"));
   endSync();
-  expect(content.losePower(losesAll).lostBytes).toBe(4);
+  expect(losePower()).toBe(4);
   expect(textOf(content)).toBe("early");
 });
 
 test("a torn write keeps whole sectors", () => {
-  const content = newContent();
+  const { content, losePower } = loneFile();
   content.write(0, Buffer.alloc(2_000, 1));
   const values = [0, 1, 2, 0];
-  content.losePower({ kind: "tail", random: { below: () => values.shift() ?? 0 } });
-  expect(content.read(0, 2_000)).toEqual(new Uint8Array(1_024).fill(1));
+  losePower("tail", { below: () => values.shift() ?? 0 });
+  expect(content.read(0, 2_000)).toEqual(new Uint8Array(2_000).fill(1, 0, 1_024));
 });
 
 test.each<[FileSystemKind, "file" | "directory" | "nothing", string]>([
@@ -144,36 +151,36 @@ test.each<[FileSystemKind, "file" | "directory" | "nothing", string]>([
 });
 
 test("the bytes of a failed sync stay readable, and a second sync does not save them", () => {
-  const content = newContent();
+  const { content, losePower } = loneFile();
   content.write(0, Buffer.from("old"));
   content.beginSync()();
   content.write(0, Buffer.from("newer"));
   content.beginSync()("failed");
   content.beginSync()();
   expect(textOf(content)).toBe("newer");
-  expect(content.losePower({ kind: "tail", random: { below: (bound) => bound - 1 } }).lostBytes).toBe(5);
+  expect(losePower("tail", { below: (bound) => bound - 1 })).toBe(5);
   expect(textOf(content)).toBe("old\0\0");
 });
 
 test("after a failed sync, only the pages that are written again become durable", () => {
-  const content = newContent();
+  const { content, losePower } = loneFile();
   content.write(0, Buffer.alloc(8_192, "a"));
   content.beginSync()("failed");
   content.write(8_191, Buffer.from("b"));
   content.beginSync()();
-  expect(content.losePower(losesAll).lostBytes).toBe(4_096);
+  expect(losePower()).toBe(4_096);
   expect(textOf(content)).toBe(`${"\0".repeat(4_096)}${"a".repeat(4_095)}b`);
 });
 
 test("a file that is never synced writes its oldest changes back", () => {
-  const content = newContent();
+  const { content, losePower } = loneFile();
   for (let offset = 0; offset < 20_000; offset++) content.write(offset, Uint8Array.of(1));
-  content.losePower(losesAll);
+  losePower();
   expect(content.size).toBe(8_192);
 });
 
 test("a preallocated file takes no memory", () => {
-  const content = newContent();
+  const { content } = loneFile();
   content.resize(2 ** 50);
   content.write(2 ** 49, Uint8Array.of(7));
   expect(content.read(2 ** 49 - 1, 3)).toEqual(Uint8Array.of(0, 7, 0));
@@ -260,7 +267,7 @@ test("a sync of one page saves that page, and leaves the order of all other chan
   const steps = fc.array(fc.tuple(fc.constantFrom("write", "write", "resize", "sync"), offset, fc.nat(5_000)));
   await fc.assert(
     fc.property(steps, fc.nat(3), fc.boolean(), fc.nat(), (made, page, syncsAll, luck) => {
-      const content = newContent();
+      const { content, losePower } = loneFile();
       const rangeAt = (at: number) => ({ start: at - (at % 4_096), end: at - (at % 4_096) + 4_096 });
       for (const [position, [step, at, length]] of made.entries()) {
         if (step === "write") content.write(at, new Uint8Array(length).fill(position + 1));
@@ -275,7 +282,7 @@ test("a sync of one page saves that page, and leaves the order of all other chan
       };
       const before = saved();
       content.beginSync(range)();
-      content.losePower({ kind: "tail", random: { below: (count) => luck % count } });
+      losePower("tail", { below: (count) => luck % count });
       return saved().equals(before);
     }),
   );

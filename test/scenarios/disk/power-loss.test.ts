@@ -16,7 +16,7 @@ import { SimRandom } from "../../../sim/random.ts";
 import { forAll } from "../../kit/for-all.ts";
 import { repetitions } from "../../kit/repetitions.ts";
 
-const [sector, page, pagesMax] = [512, 4_096, 6];
+const [page, pagesMax] = [4_096, 6];
 const upTo = (count: number): number[] => [...Array(count).keys()];
 const sized = (bytes: Buffer, size: number): Buffer => Buffer.concat([bytes], size);
 const bytesOf = ({ content }: FileNode): Buffer => Buffer.from(content.read(0, content.size));
@@ -39,10 +39,8 @@ type Call = typeof calls extends fc.Arbitrary<infer Value> ? Value : never;
 interface Moment {
   readonly names: Map<string, FileNode>;
   readonly bytes: Map<FileNode, Buffer>;
-  /** What the call has done to which file. */
-  readonly did: "write" | "truncate" | "replace" | "other";
   readonly file?: FileNode;
-  /** The pages of that file which it has synced. */
+  /** The pages of that file which the call has synced. */
   readonly synced?: readonly number[];
 }
 
@@ -50,16 +48,12 @@ interface Moment {
 class Recording {
   readonly tree: FileTree;
   readonly moments: Moment[] = [];
-  /** The last moment at which a sync has covered the names. */
-  namesSyncedAt = 0;
   readonly #names = new Map<string, FileNode>();
   readonly #bytes = new Map<FileNode, Buffer>();
-  readonly #kind: FileSystemKind;
 
-  constructor(kind: FileSystemKind, version: 3 | 4) {
-    this.#kind = kind;
-    this.tree = new FileTree({ kind, version, nowMs: () => 0, nextInode: () => 1 });
-    this.#note({ did: "other" });
+  constructor(kind: FileSystemKind) {
+    this.tree = new FileTree({ kind, nowMs: () => 0, nextInode: () => 1 });
+    this.#note();
   }
 
   bytesAt(time: number, file: FileNode): Buffer {
@@ -74,29 +68,28 @@ class Recording {
       const value = this.moments.length;
       tree.write(file, start, Buffer.alloc(length, value));
       this.#bytes.set(file, sized(old, Math.max(old.length, end)).fill(value, start, end));
-      this.#note({ did: "write", file });
+      this.#note();
     } else if (type === "truncate") {
       tree.resize(file, start);
       this.#bytes.set(file, sized(old, start));
-      this.#note({ did: "truncate", file });
+      this.#note();
     } else if (type === "punch") {
       tree.allocate(file, { type, start, end, keepsSize: true });
       this.#bytes.set(file, sized(sized(old, pagesMax * page).fill(0, start, end), old.length));
-      this.#note({ did: "write", file });
+      this.#note();
     } else if (type === "rewrite") {
       this.make({ ...call, type: "truncate", start: 0 });
       this.make({ ...call, type: "write" });
       tree.open(file).close();
-      this.#note({ did: "replace", file });
+      this.#note();
     } else if (type === "rename" || type === "remove") {
       this.#names.delete(name);
-      const did = type === "rename" && this.#names.has(other) ? "replace" : "other";
       if (type === "remove") tree.remove({ directory, name });
       else {
         tree.rename({ from: { directory, name }, to: { directory, name: other } });
         this.#names.set(other, file);
       }
-      this.#note({ did, file });
+      this.#note();
     } else this.#sync(call, file);
     expect(bytesOf(file).equals(this.bytesAt(-1, file))).toBe(true);
   }
@@ -105,10 +98,9 @@ class Recording {
     const isOfFile = type !== "syncDirectory";
     const range = type === "msync" ? { start, end: start + length } : undefined;
     this.tree.beginSync(isOfFile ? file : this.tree.root, { isDataOnly: isOfFile && type !== "fsync", range })();
-    if (!isOfFile || (type === "fsync" && this.#kind === "ext4")) this.namesSyncedAt = this.moments.length;
     const synced = upTo(pagesMax).filter((index) => !range || (index * page < range.end && (index + 1) * page > start));
-    if (isOfFile) this.#note({ did: "other", file, synced });
-    else this.#note({ did: "other" });
+    if (isOfFile) this.#note({ file, synced });
+    else this.#note();
   }
 
   #fileNamed(name: string): FileNode {
@@ -116,103 +108,14 @@ class Recording {
     if (file.links > 0) return file;
     this.tree.add({ directory: this.tree.root, name }, file);
     this.#names.set(name, file);
-    this.#note({ did: "other" });
+    this.#note();
     return file;
   }
 
-  #note(call: Omit<Moment, "names" | "bytes">): void {
+  #note(call: Omit<Moment, "names" | "bytes"> = {}): void {
     this.moments.push({ ...call, names: new Map(this.#names), bytes: new Map(this.#bytes) });
   }
 }
-
-/** Whether the rules allow the present content of a file. @param journalEnd only ext4 has a journal */
-function isAllowed(recording: Recording, file: FileNode, journalEnd: number | undefined): boolean {
-  const { moments } = recording;
-  const [found, times] = [bytesOf(file), upTo(moments.length)];
-  const sizeAt = (time: number): number => recording.bytesAt(time, file).length;
-  const lastTime = (holds: (moment: Moment, time: number) => unknown): number =>
-    Math.max(
-      0,
-      moments.findLastIndex((moment, time) => moment.file === file && holds(moment, time)),
-    );
-  const lastInJournal = (what: Moment["did"]): number =>
-    lastTime(({ did }, time) => did === what && time <= (journalEnd ?? 0));
-  const syncedAt = (at: number): number =>
-    Math.max(
-      lastInJournal("replace"),
-      lastTime(({ synced }) => synced?.includes(Math.floor(at / page))),
-    );
-
-  const sizedAt = Math.max(
-    Math.min(...upTo(pagesMax).map((index) => syncedAt(index * page))),
-    lastInJournal("truncate"),
-  );
-  const sizes = times.slice(sizedAt, Math.max(sizedAt, journalEnd ?? times.length) + 1).map(sizeAt);
-  const isTorn = found.length % (journalEnd === undefined ? sector : page) === 0;
-  if (
-    !sizes.includes(found.length) &&
-    !(isTorn && found.length > Math.min(...sizes) && found.length < Math.max(...sizes))
-  )
-    return false;
-
-  /** Under ext4, a size that only writes have produced proves that their data has arrived. */
-  const appendedAt = (at: number): number => {
-    const isPlain =
-      lastTime(({ did, synced }) => did === "truncate" || (synced && synced.length < pagesMax)) <= sizedAt;
-    if (journalEnd === undefined || !isPlain || at < sizeAt(sizedAt) || at >= found.length) return 0;
-    return times.findIndex((time) => time >= sizedAt && sizeAt(time) >= Math.min(found.length, at + sector));
-  };
-  return upTo((pagesMax * page) / sector).every((index) => {
-    const at = index * sector;
-    const part = found.subarray(at, at + sector);
-    const versionAt = (time: number): Buffer => recording.bytesAt(time, file).subarray(at, at + sector);
-    const candidates = times.slice(Math.max(syncedAt(at), appendedAt(at)));
-    // A sync of a hole does not store the size.
-    const isComplete = candidates.some((time) =>
-      versionAt(time)
-        .subarray(part.length)
-        .every((byte) => byte === 0),
-    );
-    // A later truncation may have cleared the end of the sector.
-    const isVersion = (time: number): boolean =>
-      times
-        .slice(time)
-        .some((later) => sized(versionAt(time).subarray(0, versionAt(later).length), part.length).equals(part));
-    return isComplete && candidates.some(isVersion);
-  });
-}
-
-forAll(
-  [
-    fc.constantFrom(...fileSystemKinds),
-    fc.array(calls, { maxLength: 20, size: "max" }),
-    fc.constantFrom(...lossKinds),
-    fc.nat(),
-  ],
-  { numRuns: repetitions({ short: 500, full: 5_000 }) },
-)(
-  "on machine 3, a power loss leaves a state that the file system allows, and reports each changed file",
-  (system, made, kind, seed) => {
-    const recording = new Recording(system, 3);
-    for (const call of made) recording.make(call);
-    const { tree, moments, namesSyncedAt } = recording;
-    const loss = tree.losePower(new SimRandom(seed), kind);
-    const files = [...tree.root.entries.values()].filter((node) => node.type === "file");
-    const earliest = kind === "data" || kind === "allButLast" ? moments.length - 1 : namesSyncedAt;
-    const explains = (moment: Moment, time: number): boolean =>
-      time >= earliest &&
-      names.every((name) => moment.names.get(name) === tree.root.entries.get(name)) &&
-      files.every((file) => isAllowed(recording, file, system === "ext4" ? time : undefined));
-    expect(moments.some(explains)).toBe(true);
-    for (const file of files) {
-      const [isChanged, reported] = [!bytesOf(file).equals(recording.bytesAt(-1, file)), loss.files.get(pathOf(file))];
-      if (!reported?.losesLayout) expect(reported !== undefined).toBe(isChanged);
-    }
-    for (const name of names) {
-      if (moments.at(-1)?.names.get(name) !== tree.root.entries.get(name)) expect(loss.lostNames).toContain(`/${name}`);
-    }
-  },
-);
 
 /** Whether each byte is one that its offset has had since its last sync, and whether no such byte is cut off. */
 function keepsSyncedData(recording: Recording, file: FileNode): boolean {
@@ -233,16 +136,25 @@ const contentsOf = ({ root }: FileTree): string =>
     .sort()
     .join();
 
-forAll([fc.constantFrom(...fileSystemKinds), fc.array(calls, { maxLength: 20, size: "max" }), fc.boolean(), fc.nat()], {
-  numRuns: repetitions({ short: 100, full: 3_000 }),
-})(
-  "no named or random power loss takes synced data, and each leaves the same in a copy",
-  (system, made, isNamed, seed) => {
-    const recording = new Recording(system, 4);
+forAll(
+  [
+    fc.constantFrom(...fileSystemKinds),
+    fc.array(calls, { maxLength: 20, size: "max" }),
+    fc.constantFrom("state", "state", undefined, undefined, ...lossKinds),
+    fc.nat(),
+  ],
+  {
+    numRuns: repetitions({ short: 250, full: 5_000 }),
+  },
+)(
+  "no named or random power loss takes synced data, and each is reported and leaves the same in a copy",
+  (system, made, wanted, seed) => {
+    const recording = new Recording(system);
     for (const call of made) recording.make(call);
     const { tree } = recording;
-    const states = isNamed ? crashStatesOf(tree, 30).states : [];
-    const [state, copy, spared] = [states[seed % states.length], tree.copy(), tree.copy()];
+    const states = wanted === "state" ? crashStatesOf(tree, 30).states : [];
+    const state = wanted === "state" ? states[seed % states.length] : wanted;
+    const [copy, spared] = [tree.copy(), tree.copy()];
     spared.losePower(new SimRandom(seed), losesNothing);
     expect(contentsOf(spared) === contentsOf(tree)).toBe(true);
     const loss = copy.losePower(new SimRandom(seed), state);
@@ -254,6 +166,9 @@ forAll([fc.constantFrom(...fileSystemKinds), fc.array(calls, { maxLength: 20, si
       expect(keepsSyncedData(recording, file)).toBe(true);
       if (!reported?.losesLayout) expect(reported !== undefined).toBe(isChanged);
     }
+    for (const name of names)
+      if (recording.moments.at(-1)?.names.get(name) !== tree.root.entries.get(name))
+        expect(loss.lostNames).toContain(`/${name}`);
   },
 );
 

@@ -50,7 +50,7 @@ function progressOf({
   };
   let result: ReturnType<typeof checkRun> = [];
   const runner = new PlanRunner({
-    plan: isSimulated ? { ...plan, machine: 5 } : plan,
+    plan,
     ...{ nowMs, later, recorder, members: ["n1"], clientsOf: () => [client], servesClients: () => false },
     makeFault: ({ fault }, done) =>
       later(fault === "restart" ? 30_000 : 0, () => {

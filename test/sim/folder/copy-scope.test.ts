@@ -74,7 +74,7 @@ test.each([
 ])("a report shows a line of %s as %j", (name, shown) => {
   const home = temporaryFolder({ "p/package.json": "", [name]: "the first of its lines\n" });
   const lists = { named: [], include: [], readOnly: [], titles: [] };
-  const [quoted, host] = [new QuotedFiles(new Scope({ format: 2, from: join(home, "p"), ...lists })), new HostFiles(5)];
+  const [quoted, host] = [new QuotedFiles(new Scope({ format: 2, from: join(home, "p"), ...lists })), new HostFiles()];
   host.opened.add(join(home, name));
   quoted.hosts = [host];
   expect(quoted.mask("bad: the first of its lines")).toBe(`bad: ${shown}`);

@@ -83,7 +83,7 @@ test("a container sees that order in its mounts, and an older plan sees one time
     entries: new Map(),
   } as const;
   const gapsMs = [timesOf([["new"]], folder), undefined].map((times) => {
-    const app = containerRootOf(container, image, 5, times).lower.child("app");
+    const app = containerRootOf(container, image, times).lower.child("app");
     return Number(app?.child("new")?.modifiedMs) - Number(app?.child("old")?.modifiedMs);
   });
   expect(gapsMs).toEqual([1_000, 0]);

@@ -186,6 +186,7 @@ test("a loss names its ranges, the missing sync, and the file system that it nee
     lostBytes: 8,
     isReordered: true,
     losesLayout: false,
+    hasZeros: false,
     lost: [{ start: 0, end: 8 }],
     kept: [{ start: 8, end: 16 }],
   };

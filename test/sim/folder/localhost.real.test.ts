@@ -27,7 +27,6 @@ describe.skipIf(lack)(`localhost${lack ? ` (${lack})` : ""}`, () => {
       },
     );
     expect((await runOf(folder)).lines).toEqual(["a-1", "no", "no", "b", "no", "a-1", "a-2"]);
-    expect(new Set((await runOf(folder, [], { machine: 4 })).lines)).toEqual(new Set(["no"]));
   });
 
   const files = {

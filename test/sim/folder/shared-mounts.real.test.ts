@@ -36,7 +36,6 @@ describe.skipIf(lack)(`shared mounts${lack ? ` (${lack})` : ""}`, () => {
     expect(lines).toEqual(seen(2));
     expect(untested.map(({ name }) => name)).toContain("of the disk at web-1:/conf, web-2:/conf, web-1:/in, web-2:/in");
     expect((await runOf(`${folder}:sharedVolumes=copies`)).lines).toEqual(seen(1));
-    expect((await runOf(folder, [], { machine: 4 })).lines).toEqual(seen(1));
   });
 
   test.for([1, 2])("the commands see a project of %i services, but not the volume inside it", async (scale) => {

@@ -204,7 +204,7 @@ function failedIn(output: string) {
 }
 
 const lostReply: Plan = JSON.parse(
-  readFileSync(new URL("../native/released/plans/5/suite-lost-reply.json", import.meta.url), "utf8"),
+  readFileSync(new URL("../native/released/plans/6/suite-lost-reply.json", import.meta.url), "utf8"),
 );
 const kill = withCommands(lostReply, { pointFaults: [{ by: "kill", node: "db", during: "drivers", point: 1 }] });
 

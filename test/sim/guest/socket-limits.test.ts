@@ -2,7 +2,6 @@
  * The timeouts of TCP, TIME_WAIT, and groups of UDP, between two simulated machines.
  */
 import { expect, test } from "vitest";
-import type { MachineVersion } from "../../../scenarios/plan/machine-version.ts";
 import { errno } from "../../../sim/guest/machine/errno.ts";
 import { DatagramSocket } from "../../../sim/guest/machine/net/datagram-socket.ts";
 import { families, options } from "../../../sim/guest/machine/net/guest-socket.ts";
@@ -14,8 +13,8 @@ const [byte, keepAlive] = [Buffer.of(1), { [options.keepAlive]: 1 }];
 const brisk = { ...keepAlive, [options.keepIdle]: 10, [options.keepInterval]: 2, [options.keepCount]: 3 };
 const impatient = { [options.userTimeout]: 21_000 };
 
-function twoMachines(given: Options = {}, version?: MachineVersion) {
-  const near = machineWithData(undefined, version);
+function twoMachines(given: Options = {}) {
+  const near = machineWithData();
   const far = { ...near, ip: near.ip + 1 };
   const { network, timeline } = near;
   const address = { ip: far.ip, port: 80 };
@@ -76,22 +75,18 @@ test("an idle connection has no events, and counts from its last answered probe"
 });
 
 test.for([
-  [3, 20_000, 1, -errno.EAGAIN],
-  [3, 22_000, -errno.ECONNRESET, -errno.ETIMEDOUT],
-  [2, 22_000, 1, -errno.EAGAIN],
-] as const)(
-  "on machine %i, after a clog of %i ms, the server reads %i and the client %i",
-  ([version, ms, ...results]) => {
-    const { client, connect, pass, out } = twoMachines(impatient, version);
-    const server = connect();
-    out.block("clogged");
-    client.write(byte);
-    pass(ms);
-    out.heal();
-    pass(60_000);
-    expect([server, client].map((end) => end.read(Buffer.alloc(1)))).toEqual(results);
-  },
-);
+  [20_000, 1, -errno.EAGAIN],
+  [22_000, -errno.ECONNRESET, -errno.ETIMEDOUT],
+] as const)("after a clog of %i ms, the server reads %i and the client %i", ([ms, ...results]) => {
+  const { client, connect, pass, out } = twoMachines(impatient);
+  const server = connect();
+  out.block("clogged");
+  client.write(byte);
+  pass(ms);
+  out.heal();
+  pass(60_000);
+  expect([server, client].map((end) => end.read(Buffer.alloc(1)))).toEqual(results);
+});
 
 test.for<[Options, number | undefined]>([
   [brisk, undefined],

@@ -1,12 +1,11 @@
 import { expect, test } from "vitest";
-import type { MachineVersion } from "../../../scenarios/plan/machine-version.ts";
 import { Timeline } from "../../../sim/guest/machine/timeline.ts";
 import { windowed } from "../../../sim/guest/machine/windowed-random.ts";
 import { SimRandom } from "../../../sim/random.ts";
 
-function numbersAt(timesMs: readonly number[], version: MachineVersion): number[] {
+function numbersAt(timesMs: readonly number[]): number[] {
   const timeline = new Timeline();
-  const random = windowed(new SimRandom(1), { timeline, version });
+  const random = windowed(new SimRandom(1), { timeline });
   return timesMs.map((ms) => {
     timeline.moveTo(1_000 * ms);
     return random.nextUint32();
@@ -14,14 +13,9 @@ function numbersAt(timesMs: readonly number[], version: MachineVersion): number[
 }
 
 test("one random number less changes none of a later window", () => {
-  expect(numbersAt([150, 250, 250, 900], 3).slice(1)).toEqual(numbersAt([150, 150, 250, 250, 900], 3).slice(2));
+  expect(numbersAt([150, 250, 250, 900]).slice(1)).toEqual(numbersAt([150, 150, 250, 250, 900]).slice(2));
 });
 
 test("the numbers differ within a window, and between windows", () => {
-  expect(new Set(numbersAt([0, 0, 150, 150, 250, 250], 3)).size).toBe(6);
-});
-
-test("a machine of version 2 has one sequence for the whole run", () => {
-  const random = new SimRandom(1);
-  expect(numbersAt([150, 250], 2)).toEqual([random.nextUint32(), random.nextUint32()]);
+  expect(new Set(numbersAt([0, 0, 150, 150, 250, 250])).size).toBe(6);
 });

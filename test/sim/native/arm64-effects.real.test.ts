@@ -3,9 +3,8 @@
  * in two rounds of a loop. All that the search for loops concludes about the difference of the results must be true.
  */
 import { beforeEach, expect, onTestFinished, test } from "vitest";
-import { newestMachine } from "../../../scenarios/plan/machine-version.ts";
 import { ints, pageBytes } from "../../../sim/guest/native/bytes.ts";
-import { addressesOf } from "../../../sim/guest/native/linux/addresses.ts";
+import { addresses } from "../../../sim/guest/native/linux/addresses.ts";
 import { RealTracee, type Tracee } from "../../../sim/guest/native/linux/tracee.ts";
 import { DataFlow, risingMax, trendsOfCounter } from "../../../sim/guest/native/loops/data-flow.ts";
 import { Effects } from "../../../sim/guest/native/loops/effects.ts";
@@ -26,7 +25,6 @@ const reason = whyNotOn("arm64") ?? whyNotNative();
 beforeEach(({ skip }) => skip(reason !== undefined, reason));
 
 const samplesPerForm = 40;
-const addresses = addressesOf(newestMachine);
 /** A load of a constant reaches a megabyte around the code. */
 const [codeAt, aroundBytes] = [addresses.programAt, 2 << 20];
 const data: Place = { at: addresses.heapAt, sizeBytes: 64 };
@@ -42,7 +40,7 @@ interface State {
 }
 
 function launchWith(words: readonly number[]): Tracee {
-  const tracee = RealTracee.launch(addresses);
+  const tracee = RealTracee.launch();
   onTestFinished(() => tracee.kill([tracee]));
   const [readAndWrite, readAndExecute, fixedMemory] = [3, 5, 0x32];
   tracee.call("mmap", codeAt - aroundBytes, 2 * aroundBytes, readAndWrite, fixedMemory, -1);

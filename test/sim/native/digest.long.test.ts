@@ -20,7 +20,7 @@ test("a static program repeats its recorded digest", { timeout: buildMsMax }, as
   onTestFinished(() => void vi.unstubAllEnvs());
   const built = await nativeBuildsOf(import.meta.filename, { static: "./static" });
   const commands = [{ words: ["static"], builds: new Map(built.map(({ command, path }) => [command, path])) }];
-  const machine = machineWithData(undefined, 2);
+  const machine = machineWithData();
   const { exitCode, lines } = runAlone(machine, (start) => new NativeGuest({ ...start, commands }), 60_000);
   expect([exitCode, lines.length], lines.join("\n")).toEqual([0, 6]);
   const digest = `${machine.timeline.digest}\n`;

@@ -4,7 +4,6 @@
  */
 import { assert, expect, test } from "vitest";
 import { type FaultName, faultNames, faultTable, type PlannedFault } from "../../../scenarios/plan/faults.ts";
-import { newestMachine } from "../../../scenarios/plan/machine-version.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 import { at } from "../../../scenarios/plan/timeline.ts";
 import { guestOfTarget } from "../../../sim/campaign/guest-targets.ts";
@@ -74,7 +73,6 @@ function planOf(builds: readonly Build[], offered: readonly FaultName[]): Plan {
   const member = { config, clockOffsetMs: 0, clockDriftPpm: 0 };
   return {
     ...plan,
-    machine: newestMachine,
     members: [...plan.members.map(({ name }) => ({ ...member, name })), { ...member, name: "n4", joins: true }],
     clients: plan.clients.map((client) => ({ ...client, calls })),
     phases: { ...plan.phases, safetyMs: atMs },

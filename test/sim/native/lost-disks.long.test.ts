@@ -3,7 +3,6 @@
  */
 import { afterEach, assert, beforeEach, expect, test, vi } from "vitest";
 import staleSnapshotRestored from "../../../scenarios/catalog/disk/stale-snapshot-restored.ts";
-import { newestMachine } from "../../../scenarios/plan/machine-version.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 import { at } from "../../../scenarios/plan/timeline.ts";
 import type { RunResult } from "../../../scenarios/run.ts";
@@ -29,7 +28,7 @@ const runScenario = async () => guestScope.run(subjectOf(await member()).planOf(
 async function runPuts(changes: Partial<Plan>, flags: readonly string[] = []) {
   const plan = putsPlan((await member()).builds, []);
   const members = plan.members.map((each) => ({ ...each, config: { tickMs: 30 }, flags }));
-  return guestScope.run({ ...plan, members, machine: newestMachine, ...changes });
+  return guestScope.run({ ...plan, members, ...changes });
 }
 
 /** Makes the run on a member that takes a copy for its own files. */
@@ -84,9 +83,4 @@ test("the member answers each option of HTTP, and keeps its state through the re
   expect(failedOf(result)).toEqual([]);
   expect(result.checks).toContainEqual(expect.objectContaining({ name: "exercises" }));
   expect(result.untested).not.toContainEqual(expect.objectContaining({ kind: "test" }));
-});
-
-test("a plan of machine 4 still gets neither an old disk nor a stall", async () => {
-  const faults = [at(100).copyDisk("n1", "old"), at(200).stall("all", { byMs: 5 }), at(900).restoreDisk("old")];
-  expect(madeOf(await runPuts({ faults, machine: 4 }))).toEqual(["healAll"]);
 });

@@ -1,11 +1,13 @@
 /*
- * Plans of services, compose files, a crash test, `faultline crash` and `faultline test` keep the digests that a release
- * has recorded in them. `.ci/run` runs this file. Never record these digests again.
+ * Plans of services, compose files, a crash test, `faultline crash` and `faultline test` that earlier releases wrote
+ * have their recorded digests on the present machine. `.ci/run` runs this file.
  */
 import assert from "node:assert";
 import { chmodSync, copyFileSync, existsSync, mkdirSync, readFileSync, utimesSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
+import { readPlanFile } from "../../../reports/files/plan-file.ts";
+import { isStepPlan } from "../../../scenarios/plan/any-plan.ts";
 import { guestOfTarget } from "../../../sim/campaign/guest-targets.ts";
 import { nativeBuildsOf } from "../../../sim/campaign/store-builds.ts";
 import { HostFiles } from "../../../sim/guest/native/files/host-files.ts";
@@ -16,6 +18,7 @@ import { whyNoImages, writeImage } from "../../kit/images.ts";
 import { temporaryFolder } from "../../kit/temporary-folder.ts";
 import { buildMsMax, whyNoGo } from "../guest/go.ts";
 import { whyNotNative, whyNotOn } from "./native.ts";
+import { expectRecordedDigest, releasedPath } from "./released-plans.ts";
 
 const released = join(import.meta.dirname, "released");
 const visitCommands = ["singleton_driver_visit", "eventually_once"];
@@ -79,10 +82,8 @@ const folders = {
   /** Each check fails if it sees what the other has written. */
   checks: () => folderWith(["singleton_driver_add", "eventually_a", "eventually_b"]),
   crash(machine: number) {
-    const from = machine > 4 ? fixedProject() : folderWith([], { list });
-    if (machine === 4) chmodSync(join(from, "list"), 0o644);
     const titles = [{ file: "singleton_driver_command", title: "upper" }];
-    const copy = { format: machine > 4 ? 2 : 1, from, named: [], include: [], readOnly: [], titles };
+    const copy = { format: machine > 4 ? 2 : 1, from: fixedProject(), named: [], include: [], readOnly: [], titles };
     return folderWith(["singleton_driver_command"], { "faultline-copy.json": JSON.stringify(copy) });
   },
   suite() {
@@ -105,39 +106,29 @@ describe.skipIf(lack)(`released folders${lack ? ` (${lack})` : ""}`, () => {
   afterAll(() => void vi.unstubAllEnvs());
 
   test.for<[machine: number, kind: keyof typeof folders, fault: string, verdict: string]>([
-    [4, "services", "long-outage", "holds"],
-    [4, "services", "lost-reply", "violated"],
-    [4, "services", "power-loss", "holds"],
     [4, "compose", "long-outage", "holds"],
     [4, "compose", "lost-reply", "violated"],
     [4, "checks", "kill", "holds"],
     [4, "checks", "killed-recovery", "violated"],
-    [4, "crash", "failed-read", "holds"],
-    [4, "crash", "full-disk", "holds"],
     [4, "crash", "power-loss", "holds"],
     [5, "services", "long-outage", "holds"],
     [5, "services", "lost-reply", "violated"],
-    [5, "services", "power-loss", "holds"],
-    [5, "mount", "long-outage", "violated"],
     [5, "crash", "failed-read", "holds"],
     [5, "crash", "full-disk", "holds"],
-    [5, "crash", "power-loss", "holds"],
-    [5, "suite", "lost-reply", "holds"],
     [5, "suite", "long-outage", "holds"],
     [6, "services", "power-loss", "holds"],
     [6, "mount", "long-outage", "violated"],
     [6, "crash", "power-loss", "holds"],
     [6, "suite", "lost-reply", "holds"],
-  ])(
-    "on machine %i, %s-%s replays with its recorded digest",
-    async ([machine, kind, fault, verdict], { onTestFinished }) => {
-      onTestFinished(() => void vi.restoreAllMocks());
-      const guest = await guestOfTarget(`${folders[kind](machine)}:PATH=/bin`);
-      assert(guest);
-      const plan = JSON.parse(readFileSync(join(released, `plans/${machine}/${kind}-${fault}.json`), "utf8"));
-      const { result } = await runOnGuests(subjectOf(guest).adopt(plan), defaultMode, {});
-      expect([plan.machine, plan.digest]).toEqual([machine, expect.stringMatching(/^[\da-f]{16}$/)]);
-      expect([result.digest, result.verdict]).toEqual([plan.digest, verdict]);
-    },
-  );
+  ])("%i/%s-%s repeats its digest", async ([machine, kind, fault, verdict], { onTestFinished }) => {
+    onTestFinished(() => void vi.restoreAllMocks());
+    const guest = await guestOfTarget(`${folders[kind](machine)}:PATH=/bin`);
+    assert(guest);
+    const name = `${machine}/${kind}-${fault}`;
+    const { plan } = readPlanFile(releasedPath(name));
+    assert(!isStepPlan(plan));
+    const { result } = await runOnGuests(subjectOf(guest).adopt(plan), defaultMode, {});
+    expect(result.verdict).toBe(verdict);
+    expectRecordedDigest(name, result.digest);
+  });
 });

@@ -145,9 +145,9 @@ function folderRuns(driver = "exec $TEST_DIR/helper_scripted $TEST_DIR/script") 
     const plan = await writtenPlanOf(folder + settings);
     const watched =
       (launch: Launcher): Launcher =>
-      (addresses, name) => {
+      (name) => {
         onLaunch(name);
-        return launch(addresses, name);
+        return launch(name);
       };
     const run = (launch?: Launcher) => runOnGuests(plan, { ...defaultMode, launch: launch && watched(launch) });
     return (await runs.make({ use: "remembered", isSample, run, tell: (line) => told.push(line) })).result;

@@ -39,11 +39,8 @@ test.for([
   expect(runAlone(machineWithData(), (start) => guestOf(start, topic), 10_000)).toMatchObject({ exitCode: 0, lines });
 });
 
-test.for([
-  [3, ["wait_in(0): EINTR", "continued"]],
-  [2, []],
-] as const)("on machine %i, two pauses of a node make it print %j", ([version, lines]) => {
-  const machine = machineWithData(undefined, version);
+test("two pauses of a node interrupt its wait, and send it SIGCONT", () => {
+  const machine = machineWithData();
   const launch = (start: Start): NativeGuest => {
     const guest = guestOf(start, "paused");
     for (const atMs of [1_000, 2_000]) {
@@ -52,5 +49,5 @@ test.for([
     }
     return guest;
   };
-  expect(runAlone(machine, launch, 10_000).lines).toEqual(lines);
+  expect(runAlone(machine, launch, 10_000).lines).toEqual(["wait_in(0): EINTR", "continued"]);
 });

@@ -61,10 +61,9 @@ describe.skipIf(reason)(`with Redis${reason ? ` (${reason})` : ""}`, () => {
     expect([verdict, trace]).toEqual(["holds", expect.arrayContaining([expect.objectContaining({ text: "once" })])]);
   });
 
-  test("only the plans of earlier releases run without the variables of the SDKs", async () => {
+  test("a node gets the variables of the SDKs", async () => {
     const plan = await shortPlan(redisWith(`start: after("echo sdk=$ANTITHESIS_OUTPUT_DIR")`));
     expect(await logOf(plan)).toContain("sdk=/run/antithesis");
-    expect(await logOf({ ...plan, machine: 2 })).toContain("sdk=");
   });
 
   test("only a power loss gives a node a new boot", async () => {

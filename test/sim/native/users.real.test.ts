@@ -59,7 +59,7 @@ function run(words: readonly string[], fields: Partial<Container> = {}, act?: (g
     ...{ mounts: [], hostname: "lone", aliases: [], stop: { signal: "SIGTERM", graceMs: 10_000 }, ...fields },
   };
   const machine = machineWithData();
-  giveRoot(machine, containerRootOf(container, openImage(image.digest).root, machine.version));
+  giveRoot(machine, containerRootOf(container, openImage(image.digest).root));
   const launch = (start: Start) => {
     const guest = new NativeGuest({ ...start, commands: [{ words, container: { ...container, role: "main" } }] });
     machine.timeline.later(1_000, () => act?.(guest));

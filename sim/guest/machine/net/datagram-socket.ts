@@ -108,15 +108,15 @@ export class DatagramSocket extends GuestSocket {
   }
 
   protected override get sharesPort(): boolean {
-    return super.sharesPort || (this.obeysLimits && this.getOption(options.reuseAddress) !== 0);
+    return super.sharesPort || this.getOption(options.reuseAddress) !== 0;
   }
 
   protected override mayBind(ip: number): boolean {
-    return super.mayBind(ip) || (this.obeysLimits && (isMulticast(ip) || this.#isBroadcast(ip)));
+    return super.mayBind(ip) || isMulticast(ip) || this.#isBroadcast(ip);
   }
 
   #isBroadcast(ip: number): boolean {
-    return this.obeysLimits && isBroadcast(ip, this.machine.ip);
+    return isBroadcast(ip, this.machine.ip);
   }
 
   read(target: Uint8Array): number {

@@ -68,11 +68,6 @@ export abstract class GuestSocket implements Channel {
     this.options.set(name, value);
   }
 
-  /** False on the machines of released plans, which ignore timeouts, backlogs, sizes of buffers and SO_REUSEADDR. */
-  protected get obeysLimits(): boolean {
-    return this.machine.version >= 3;
-  }
-
   protected get sharesPort(): boolean {
     return this.getOption(options.reusePort) !== 0;
   }

@@ -4,7 +4,6 @@
 
 import type { Random } from "../../../../core/index.ts";
 import type { Hazard } from "../../../../scenarios/plan/hazards.ts";
-import { type MachineVersion, newestMachine } from "../../../../scenarios/plan/machine-version.ts";
 import { errno } from "../errno.ts";
 import type { Timeline } from "../timeline.ts";
 import { windowed } from "../windowed-random.ts";
@@ -69,8 +68,6 @@ export interface NetworkOptions {
   readonly timeline: Timeline;
   readonly random: Random;
   readonly settings: LinkSettings;
-  /** Default: the newest. */
-  readonly version?: MachineVersion;
   /** They affect only what a machine with a name receives, because a test's own clients are not under test. */
   readonly hazards?: readonly Hazard[] | undefined;
   /**
@@ -92,7 +89,7 @@ export class Network {
   readonly datagramPorts = new Ports<(datagram: Datagram) => void>();
   readonly localNames = new LocalNames();
   readonly heldPorts = new HeldPorts();
-  /** How often each machine has tried to connect. Machines before version 4 do not count that. */
+  /** How often each machine has tried to connect. */
   readonly connects = new Map<number, number>();
   /** In the order of their opening, also those that have ended. */
   readonly peerConnections: PeerConnection[] = [];
@@ -175,7 +172,7 @@ export class Network {
 
   /** @param bound the address of the client, if it has chosen one */
   connect(machine: number, to: Address, bound?: Address): Socket {
-    if ((this.#options.version ?? 4) >= 4) this.connects.set(machine, 1 + (this.connects.get(machine) ?? 0));
+    this.connects.set(machine, 1 + (this.connects.get(machine) ?? 0));
     const dialled = { ip: to.ip || loopback, port: to.port };
     const { machine: target, address: server, isForwarded } = this.destinationOf(machine, to);
     const client = this.sourceOf(machine, dialled, bound);
@@ -224,11 +221,7 @@ export class Network {
     const isAdmitted = !isClient || this.#ofClients !== undefined;
     const listener = () => (isAdmitted ? this.listeners.find(target, server)?.owner : undefined);
     // Otherwise two writes in a row could never raise SIGPIPE.
-    const isNear =
-      isClient &&
-      this.#hosts.has(target) &&
-      !this.#options.sharesLoopback &&
-      (this.#options.version ?? newestMachine) >= 4;
+    const isNear = isClient && this.#hosts.has(target) && !this.#options.sharesLoopback;
     const near = Socket.connect({ ...endOf(client, request, target), isNear }, endOf(server, response, machine), {
       isFull: () => isFull(listener()),
       accept: (socket) => offer(socket, listener()),

@@ -65,7 +65,7 @@ export class StreamSocket extends GuestSocket {
 
   /** The argument of listen(2). */
   limitBacklog(backlogMax: number): void {
-    if (this.#listener !== undefined && this.obeysLimits) this.#listener.backlogMax = backlogMax;
+    if (this.#listener !== undefined) this.#listener.backlogMax = backlogMax;
   }
 
   override setOption(name: string, value: number): void {
@@ -79,7 +79,7 @@ export class StreamSocket extends GuestSocket {
     const connection = this.#listener.backlog.shift();
     if (connection === undefined) return errno.EAGAIN;
     const socket = new StreamSocket(this.machine, this.family);
-    if (this.obeysLimits) for (const [name, value] of this.options) socket.options.set(name, value);
+    for (const [name, value] of this.options) socket.options.set(name, value);
     if (typeof this.#binding === "object") socket.#hold({ ...this.#binding, ips: [connection.address.ip] });
     return socket.attach(connection);
   }
@@ -152,8 +152,7 @@ export class StreamSocket extends GuestSocket {
     const isOrderly = !isSilent && !resets && connection?.status === 0 && connection.unread.length === 0;
     const waits = isOrderly && (this.#hasEndedFirst || !connection.hasPeerEnded);
     this.#holdsPortUntilMs = waits ? this.machine.timeline.nowMs + timeWaitMs : 0;
-    if (this.obeysLimits && !isSilent)
-      for (const each of this.#listener?.backlog.splice(0) ?? []) each.closeWithReset();
+    if (!isSilent) for (const each of this.#listener?.backlog.splice(0) ?? []) each.closeWithReset();
     this.#listener?.close(isSilent);
     if (resets) connection?.closeWithReset();
     else connection?.close(isSilent);
@@ -165,7 +164,6 @@ export class StreamSocket extends GuestSocket {
   }
 
   #hold(binding: Binding): void {
-    if (!this.obeysLimits) return;
     const { network, timeline } = this.machine;
     const isOver = (): boolean =>
       timeline.nowMs >= this.#holdsPortUntilMs || this.#connection?.status === errno.ECONNRESET;
@@ -173,7 +171,7 @@ export class StreamSocket extends GuestSocket {
   }
 
   #applyOptions(): void {
-    if (!this.obeysLimits || this.family === families.unix) return;
+    if (this.family === families.unix) return;
     const [sendBytes, receiveBytes] = [options.sendBuffer, options.receiveBuffer].map((name) => {
       const wanted = this.options.get(name);
       return wanted && 2 * Math.min(wanted >>> 0, bufferBytes);

@@ -57,7 +57,7 @@ export function sync(caller: Caller, file: OpenFile, isDataOnly = false, range?:
   const entry = diskEntryOf(file);
   if (entry === undefined) return file instanceof NamedFile && !(file instanceof Device) ? 0 : E.INVAL;
   const [{ disk }, handle] = [entry.volume, file instanceof DiskFile ? file.handle : undefined];
-  if (file.flags & O.path && !disk.isSimplified) return E.BADF;
+  if (file.flags & O.path) return E.BADF;
   return caller.change(disk, disk.syncOf(entry.node, { handle, isDataOnly, range }));
 }
 
@@ -82,7 +82,6 @@ function advise(caller: Caller, descriptor: number, offset: number, length: numb
 
 function* syncFileSystem(caller: Caller, descriptor: number): Waiting {
   const { disk } = caller.machine;
-  if (disk.isSimplified) return yield* syncAll(caller);
   const file = caller.file(descriptor);
   const volume = diskEntryOf(file)?.volume;
   if (volume?.disk !== disk) return 0;
@@ -108,7 +107,7 @@ function seek(caller: Caller, descriptor: number, offset: number, whence: number
   const file = caller.file(descriptor);
   if (!(file instanceof NamedFile)) return E.SPIPE;
   if (file instanceof Device) return 0;
-  const hasHoles = file instanceof DiskFile && !file.volume.disk.isSimplified && !file.node.hasLowerBytes;
+  const hasHoles = file instanceof DiskFile && !file.node.hasLowerBytes;
   if ((whence === seekData || whence === seekHole) && hasHoles) {
     file.volume.disk.looks.note({ at: "status", node: file.node });
     file.volume.copies.beforeUse(file.node, Math.max(0, offset), fileBytesMax);

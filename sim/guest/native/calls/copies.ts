@@ -40,7 +40,7 @@ function* sendFile(caller: Caller, copy: Copy): Waiting {
   const { file: source, offset } = copy.from;
   if (!source.isReadable) return E.BADF;
   if (!(source instanceof NamedFile) || copy.to.file.flags & O.append || (offset ?? 0) < 0) return E.INVAL;
-  if (copy.to.file instanceof PipeEnd && caller.machine.version >= 3) return yield* splice(caller, copy, 0);
+  if (copy.to.file instanceof PipeEnd) return yield* splice(caller, copy, 0);
   if (source instanceof DiskFile && source.failsRead(offset, copy.length)) return E.IO;
   const bytes = source.readAt(offset ?? source.position, Math.min(copy.length, readBytesMax));
   if (typeof bytes === "number") return E.INVAL;

@@ -61,7 +61,6 @@ function addPipe(caller: Caller, at: number, flags: number): number {
 function addCounter(caller: Caller, count: number, flags: number): number {
   const counter = new Counter(O.readWrite | (flags & O.nonBlocking));
   counter.count = BigInt(count >>> 0);
-  counter.wakesAll = caller.machine.version < 4;
   counter.isSemaphore = (flags & 1) !== 0;
   return caller.process.add(counter, flags);
 }
@@ -108,7 +107,7 @@ function fcntl(caller: Caller, descriptor: number, given: number, value: number)
     case commands.setOwner:
       return setOwner(caller.kernel, file, value | 0);
     case commands.getOwner:
-      return caller.machine.version >= 3 ? ownerOf(file) : 0;
+      return ownerOf(file);
     case commands.setTypedOwner: {
       const owner = caller.read(value, 8);
       if (owner.readInt32LE() === ownerTypes.thread) lack("SIGIO for one thread (F_OWNER_TID)");

@@ -85,7 +85,7 @@ export function diskWriteOf(
   };
   const syncs = file.flags & O.dataSync || flags & (transferFlags.dataSync | transferFlags.sync);
   const isDataOnly = !(file.flags & syncsAttributes || flags & transferFlags.sync);
-  const next = syncs ? () => disk.syncOfRange(node, { handle, isDataOnly, range: { start, end } }) : undefined;
+  const next = syncs ? () => disk.syncOf(node, { handle, isDataOnly, range: { start, end } }) : undefined;
   const newBlocks = (): number =>
     node.content.blocks.gapsIn(pagesAround({ start, end })).reduce((sum, gap) => sum + gap.end - gap.start, 0) /
     pageBytes;

@@ -121,8 +121,7 @@ export const extendedAttributeCalls: Calls = Object.fromEntries(
   Object.entries({ get, list, set, remove }).flatMap(([verb, handler]) =>
     Object.entries(entries).map(([prefix, entryOf]): [string, Calls[string]] => [
       `${prefix}${verb}xattr`,
-      (caller, first, a, b, c, d) =>
-        caller.machine.version >= 4 ? handler(caller, entryOf(caller, first), a, b, c, d) : E.OPNOTSUPP,
+      (caller, first, a, b, c, d) => handler(caller, entryOf(caller, first), a, b, c, d),
     ]),
   ),
 );

@@ -159,7 +159,7 @@ export function controlCredentials(caller: Caller, option: number, value: number
     case options.dropBound:
       return can(credentials, "setpcap") ? change(caller, { bounding: bounding & ~bitOf(value) }) : E.PERM;
     case options.getSecureBits:
-      return caller.machine.version >= 4 ? secureBits : 0;
+      return secureBits;
     case options.setSecureBits:
       return can(credentials, "setpcap") ? setSecureBits(caller, value) : E.PERM;
     case options.setNoNewPrivileges:

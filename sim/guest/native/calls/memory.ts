@@ -19,8 +19,8 @@ const [removeAdvice, lastHint, waitsForSync] = [9, 25, 4];
 const lowRange = { at: 2 ** 30, end: 2 ** 31 };
 
 /** Returns 0 if all pages of the range are mapped. MADV_NORMAL checks that, and changes nothing. */
-const checkMapped = ({ thread, machine }: Caller, at: number, length: number): number =>
-  machine.version >= 3 ? thread.tracee.call("madvise", at, length, 0) : 0;
+const checkMapped = ({ thread }: Caller, at: number, length: number): number =>
+  thread.tracee.call("madvise", at, length, 0);
 
 /** Returns the first free address for MAP_32BIT. @throws Refusal */
 function lowPlaceOf({ thread }: Caller, sizeBytes: number): number {

@@ -65,7 +65,7 @@ function* openAt(caller: Caller, from: number, pathAt: number, flags: number, mo
   const follows = path.endsWith("/") || !(mustCreate || flags & O.noFollow);
   const found = caller.kernel.files.lookUp(caller.startOf(from, path), path, follows, caller.credentials);
   const { entry } = found;
-  if (flags & O.temporary) return caller.machine.version >= 4 ? openUnnamed(caller, found, flags, mode) : E.OPNOTSUPP;
+  if (flags & O.temporary) return openUnnamed(caller, found, flags, mode);
   if (entry === undefined && !(flags & O.create)) return E.NOENT;
   if (flags & O.create && found.wantsDirectory) return E.ISDIR;
   const refusal = entry === undefined ? 0 : mustCreate ? E.EXIST : refusalOf(entry, flags, caller.credentials);
@@ -175,8 +175,8 @@ const crossesMounts = (from: Entry, to: Entry): boolean =>
   from.mountPoint !== to.mountPoint;
 
 function link(caller: Caller, from: number, pathAt: number, to: number, newPathAt: number, flags: number): number {
-  const [path, hasUnnamed] = [caller.path(pathAt), caller.machine.version >= 4];
-  const file = hasUnnamed && path === "" && flags & atFlags.emptyPath ? caller.file(from) : undefined;
+  const path = caller.path(pathAt);
+  const file = path === "" && flags & atFlags.emptyPath ? caller.file(from) : undefined;
   const entry = file instanceof NamedFile ? file.entry : caller.entry(from, path, (flags & atFlags.follow) !== 0);
   const found = caller.lookUp(to, newPathAt);
   if (found.entry !== undefined) return E.EXIST;
@@ -184,7 +184,7 @@ function link(caller: Caller, from: number, pathAt: number, to: number, newPathA
   if (crossesMounts(entry, found.directory)) return E.XDEV;
   if (entry.type === fileType.directory) return E.PERM;
   const { node, volume } = entry;
-  if (hasUnnamed && node.links === 0 && !volume.linkable.has(node)) return E.NOENT;
+  if (node.links === 0 && !volume.linkable.has(node)) return E.NOENT;
   if (volume.disk.refusesMove?.({ call: "create", from: entry.path, path: pathOf({ place: placeOf(caller, found) }) }))
     return E.XDEV;
   create(caller, found, () => node);

@@ -69,7 +69,6 @@ function newSocket(caller: Caller, ownFamily: number, flags: number, protocol: n
     family: ownFamily | 0,
     type: flags & 15,
     protocol: protocol | 0,
-    isLenient: machine.version < 3,
   };
   const isStream = kind.type === socketType.stream;
   if (kind.family === family.local) {
@@ -144,13 +143,13 @@ function* connect(caller: Caller, descriptor: number, at: number, length: number
 /** Returns the name of that option. @param value undefined for getsockopt(2) @throws Refusal */
 function checkedOption({ kind }: SocketFile, level: number, number: number, value?: Buffer): string {
   const name = `${level | 0}/${number | 0}`;
-  const refusal = kind.isLenient ? 0 : refusalOfOption(kind, name, value);
+  const refusal = refusalOfOption(kind, name, value);
   if (refusal !== 0) throw new Refusal(refusal);
   return name;
 }
 
 function sendWith(caller: Caller, socket: SocketFile, message: Message, flags: number): Waiting {
-  if (flags & fastOpen && socket instanceof TcpSocket && !socket.kind.isLenient) throw new Refusal(E.OPNOTSUPP);
+  if (flags & fastOpen && socket instanceof TcpSocket) throw new Refusal(E.OPNOTSUPP);
   if (!(flags & messageFlags.urgent)) return send(caller, socket, message, flags);
   if (!(socket instanceof TcpSocket)) throw new Refusal(E.OPNOTSUPP);
   return send(caller, socket, { ...message, isUrgent: true }, flags);

@@ -33,8 +33,8 @@ const readingModes = [0, 0xa001];
 const notification = { signal: 0, none: 1, thread: 4 } as const;
 
 /** A negative clock has the inverted id of a process or a thread above its three lowest bits. */
-function ownerOf({ kernel, process, thread, machine }: Caller, clock: number): { readonly cpuNs: number } {
-  if (clock >= 0 || machine.version < 3) return clock === processClock ? process : thread;
+function ownerOf({ kernel, process, thread }: Caller, clock: number): { readonly cpuNs: number } {
+  if (clock >= 0) return clock === processClock ? process : thread;
   const [id, isOfThread] = [~(clock >> 3), clock & 4];
   const owner = isOfThread
     ? process.liveThreads.find((it) => it.id === (id || thread.id))
@@ -117,8 +117,7 @@ function createTimer(caller: Caller, clock: number, eventAt: number, idAt: numbe
   };
   if (info.signal >>> 0 > signals.last || (how === notification.thread && thread === undefined)) return E.INVAL;
   const timer: Timer = new Timer(machine, timerClockOf(caller, clock), (expirations) => {
-    const isPending =
-      machine.version >= 3 && [process, ...process.threads].some(({ pending }) => pending.includes(info));
+    const isPending = [process, ...process.threads].some(({ pending }) => pending.includes(info));
     timer.overruns = expirations + (isPending ? timer.overruns : -1);
     if (!isPending) kernel.signal(process, info, thread);
   });
@@ -190,7 +189,7 @@ export const timeCalls: Calls = {
     Math.floor(caller.machine.clock.monotonicNs / nsPerTick),
   getrusage(caller, whose, at) {
     const ofThread = 1;
-    const { cpuNs } = (whose | 0) === ofThread && caller.machine.version >= 3 ? caller.thread : caller.process;
+    const { cpuNs } = (whose | 0) === ofThread ? caller.thread : caller.process;
     return caller.write(at, padded(usageBytes, timeBytes((whose | 0) < 0 ? 0 : cpuNs, 1_000)));
   },
   adjtimex: describeClock,
@@ -220,7 +219,7 @@ export const timeCalls: Calls = {
   timerfd_create: (caller, clock, flags) => caller.process.add(new TimerFile(caller, clock | 0, flags), flags),
   timerfd_settime(caller, descriptor, flags, at, oldAt) {
     const file = timerFileOf(caller, descriptor);
-    file.reset(file.timer.clock === 0 && (flags | 0) === (isAbsolute | cancelsOnJump) && caller.machine.version >= 3);
+    file.reset(file.timer.clock === 0 && (flags | 0) === (isAbsolute | cancelsOnJump));
     return setTimer(caller, file.timer, { flags, at, oldAt });
   },
   timerfd_gettime: (caller, descriptor, at) => caller.write(at, settingOf(timerFileOf(caller, descriptor).timer)),

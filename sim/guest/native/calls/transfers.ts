@@ -83,7 +83,7 @@ export function* receive(caller: Caller, socket: SocketFile, length: number, fla
   const first = yield* caller.until(() => socket.receive(length, peeks), wait);
   if (typeof first === "number" || !(flags & messageFlags.waitAll) || socket.kind.type !== socketType.stream)
     return first;
-  const isTcp = socket instanceof TcpSocket && !socket.kind.isLenient;
+  const isTcp = socket instanceof TcpSocket;
   if (peeks) return isTcp ? yield* peekAll(caller, socket, length, wait) : first;
   // TCP leaves its error for the next call.
   const meetsError = (): boolean => isTcp && socket.unreadBytes === 0 && (socket.poll() & ready.error) !== 0;
@@ -110,7 +110,7 @@ export function* send(caller: Caller, file: OpenFile, message: Message, flags: n
   const { bytes } = message;
   if (file instanceof SocketFile) kernel.beforeEffect(file.sendingOf(message));
   // A pause that has begun at this send holds its bytes back. Its end wakes all threads.
-  while ((kernel.scheduler.isPaused && caller.machine.version >= 4) || kernel.isFrozen?.(process)) yield {};
+  while (kernel.scheduler.isPaused || kernel.isFrozen?.(process)) yield {};
   const wait = waitFor(caller, file, option.sendTimeout, flags);
   let done = 0;
   const attempt = (): number =>

@@ -7,9 +7,9 @@ import { type Call, type Caller, type Calls, here, resultAfter, type Waiting } f
 import { IN, Inotify } from "../kernel/watches.ts";
 import { E, Refusal } from "../linux/errors.ts";
 
-function addInstance({ kernel, process, machine }: Caller, flags: number): number {
+function addInstance({ kernel, process }: Caller, flags: number): number {
   if (flags & ~(O.nonBlocking | O.closeOnExec)) return E.INVAL;
-  const [instance, { instances }] = [new Inotify(flags, machine.version), kernel.watches];
+  const [instance, { instances }] = [new Inotify(flags), kernel.watches];
   instances.add(instance);
   instance.afterClose(() => instances.delete(instance));
   return process.add(instance, flags);

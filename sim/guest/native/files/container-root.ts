@@ -9,7 +9,6 @@ import type { LowerDirectory, LowerEntry, LowerFile, LowerNode } from "../../../
 import type { Container, ContainerUser, Mount } from "../../../../scenarios/folder/container.ts";
 import type { SharedTree } from "../../../../scenarios/folder/shared-trees.ts";
 import { stopFaultsPath } from "../../../../scenarios/folder/variables.ts";
-import type { MachineVersion } from "../../../../scenarios/plan/machine-version.ts";
 import { nodeAt, openImage } from "../../images/image.ts";
 import { linksMax } from "../../machine/lookup.ts";
 import { sdkDirectory } from "./file-system.ts";
@@ -21,18 +20,13 @@ import { diskDevice, type MountPoint, mountAround, type Root, remembering } from
 const firstDevice = 32;
 
 /** It reads no file before a guest asks for it. */
-export function containerRootOf(
-  container: Container,
-  image: LowerDirectory,
-  version: MachineVersion,
-  times?: CheckoutTimes,
-): Root {
-  const host = new HostFiles(version, times);
+export function containerRootOf(container: Container, image: LowerDirectory, times?: CheckoutTimes): Root {
+  const host = new HostFiles(times);
   const mountPoints: MountPoint[] = [{ path: "/", device: diskDevice, isReadOnly: container.isRootReadOnly }];
   const layout = new Layout(imageEntriesOf(image, mountPoints));
   const inMemory = (path: string): Mount => ({ type: "tmpfs", path, isReadOnly: false });
   const directoryAt = (path: string): void => layout.put(path, (at, old) => old ?? emptyDirectory(at));
-  const origin = { image, host, version, mountPoints, userAt: () => container.user };
+  const origin = { image, host, mountPoints, userAt: () => container.user };
   for (const path of ["/etc", "/dev", "/proc", "/sys", posix.dirname(stopFaultsPath)]) directoryAt(path);
   layout.put("/.dockerenv", (path) => textFile(path, ""));
   for (const mount of [inMemory("/dev"), inMemory("/dev/shm"), ...container.mounts, inMemory(sdkDirectory)])
@@ -49,18 +43,14 @@ export function containerRootOf(
           ignoresOwners: mount.path === sdkDirectory,
         });
       }
-      return { ...contentOf(mount, path, origin, old), isVolume: mount.type === "volume" };
+      return { ...contentOf(mount, path, origin), isVolume: mount.type === "volume" };
     });
   directoryAt(container.directory);
   return { lower: layout.root, host, mountPoints, container };
 }
 
 /** The first files of the trees that machines share. @param trees by their paths below the result */
-export function sharedLowerOf(
-  trees: ReadonlyMap<string, SharedTree>,
-  host: HostFiles,
-  version: MachineVersion,
-): LowerEntry {
+export function sharedLowerOf(trees: ReadonlyMap<string, SharedTree>, host: HostFiles): LowerEntry {
   const layout = new Layout(emptyDirectory(""));
   for (const [top, { whole, uses }] of trees) {
     // A server may demand that it owns its directory, whereas root can use any.
@@ -68,7 +58,7 @@ export function sharedLowerOf(
       (a, b) => b.part.length - a.part.length || b.container.user.uid - a.container.user.uid,
     );
     const userAt = (path: string) => (ranked.find(({ part }) => isBelow(path, top + part)) ?? whole).container.user;
-    const origin = { image: openImage(whole.container.image.digest).root, host, version, mountPoints: [], userAt };
+    const origin = { image: openImage(whole.container.image.digest).root, host, mountPoints: [], userAt };
     layout.put(top, () => ({ ...contentOf(whole.mount, top, origin), isVolume: whole.mount.type === "volume" }));
     // The working directory of a container may be missing.
     for (const { container, mount, part } of uses)
@@ -82,26 +72,23 @@ export function sharedLowerOf(
 interface Origin {
   readonly image: LowerDirectory;
   readonly host: HostFiles;
-  readonly version: MachineVersion;
   readonly mountPoints: readonly MountPoint[];
   /** The owner of a bound file. */
   userAt(path: string): ContainerUser;
 }
 
-/** @param covered what lies at that path without the mount. It may stem from an outer mount */
-function contentOf(mount: Mount, path: string, origin: Origin, covered?: LowerEntry): LowerEntry {
-  const { image, host, version, mountPoints } = origin;
+function contentOf(mount: Mount, path: string, origin: Origin): LowerEntry {
+  const { image, host, mountPoints } = origin;
   if (mount.type === "text") {
     const { permissions, uid: owner, gid: group } = mount;
     return { ...textFile(path, mount.text), permissions, owner, group };
   }
   const copiesImage = mount.type === "volume" && mount.copiesImage;
-  const ofOwnImage = copiesImage && version >= 5 ? nodeAt(image, mount.path) : undefined;
+  const ofOwnImage = copiesImage ? nodeAt(image, mount.path) : undefined;
   const filling = mount.filledFrom
     ? nodeAt(openImage(mount.filledFrom.digest).root, mount.filledFrom.path)
     : ofOwnImage;
   if (filling?.type === "directory") return imageEntriesOf(filling, mountPoints, path);
-  if (copiesImage && version < 5 && covered?.type === "directory") return covered;
   const realPath = mount.type === "bind" ? unlessRefused(() => realpathSync(mount.realPath)) : undefined;
   const source = realPath === undefined ? undefined : host.entryAt(realPath);
   if (source === undefined) return emptyDirectory(path);
@@ -196,7 +183,7 @@ interface Binding extends Origin {
 /** Shows only what all checkouts have in common. The files belong to the container's user. */
 function boundEntry(source: HostEntry, path: string, binding: Binding): LowerEntry {
   // Without their caches, Python would compile the packages of a virtual environment at each start.
-  const keepsCaches = binding.version >= 5 && /\/lib(?:64)?\/python\d/.test(path);
+  const keepsCaches = /\/lib(?:64)?\/python\d/.test(path);
   const lower = lowerOfHost(
     source,
     remembering((name) => {

@@ -22,9 +22,6 @@ const [normalIn, normalOut] = [0x40, 0x100];
 export const withSynonyms = (events: number): number =>
   events | (events & ready.in ? normalIn : 0) | (events & ready.out ? normalOut : 0);
 
-/** Removes those events. */
-export const withoutSynonyms = (events: number): number => events & ~(normalIn | normalOut);
-
 const readyOf = ({ file, events }: Interest): number =>
   events === undefined ? 0 : withSynonyms(file.poll()) & (events | ready.error | ready.hangUp);
 

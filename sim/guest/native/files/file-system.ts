@@ -86,12 +86,11 @@ export class FileSystem {
 
   /** @param keptMemory the files in memory that an earlier start has left */
   constructor(machine: Machine, keptMemory?: Disk) {
-    const { disk, timeline, clock, name, version } = machine;
+    const { disk, timeline, clock, name } = machine;
     const faults = new CallFaults(timeline.later, () => undefined);
     const memory =
       keptMemory ??
       new Disk({
-        version,
         timeline,
         clock,
         name,
@@ -111,7 +110,7 @@ export class FileSystem {
       memoryDevice,
       ofContainer.filter((point) => point.inMemory),
     );
-    this.host = root?.host ?? new HostFiles(version);
+    this.host = root?.host ?? new HostFiles();
     if (root === undefined) {
       this.root = this.host.entryAt("/") ?? directoryEntry(() => ({}))("/");
       for (const [top, node] of disk.tree.root.entries) this.mount(`/${top}`, () => new DiskEntry(this.#disk, node));

@@ -9,7 +9,6 @@ import { homedir } from "node:os";
 import { assert } from "../../../../core/index.ts";
 import { isBelow } from "../../../../reports/paths.ts";
 import type { LowerEntry } from "../../../../scenarios/disk/lower-node.ts";
-import type { MachineVersion } from "../../../../scenarios/plan/machine-version.ts";
 import { get64 } from "../bytes.ts";
 import { guestCredentials } from "../linux/credentials.ts";
 import { rights } from "./entry.ts";
@@ -24,8 +23,8 @@ const stateFolder = /^\/var\/(?:lib|cache|spool|log)\//;
 export const ownMountPoints = ["/data", "/tmp"].map((path) => ({ path, device: diskDevice, isReadOnly: false }));
 
 /** The disk's own /data and /tmp stay as they are. */
-export function hostRootOf(version: MachineVersion, project: Project | undefined, times?: CheckoutTimes): Root {
-  const host = new HostFiles(version, times);
+export function hostRootOf(project: Project | undefined, times?: CheckoutTimes): Root {
+  const host = new HostFiles(times);
   if (project !== undefined) host.showProject(project);
   // An account such as that of Jenkins has its home in /var/lib.
   const ownPaths = [homedir(), project?.root ?? "/"].filter((path) => path !== "/");

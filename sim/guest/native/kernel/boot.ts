@@ -65,14 +65,14 @@ export class Boot {
   readonly messageQueues = new Map<number, MessageQueue>();
   lastId = firstId;
 
-  /** Returns the boot in which a node starts. In a container and before version 3, each start has one of its own. */
+  /** Returns the boot in which a node starts. In a container, each start has one of its own. */
   static of(machine: Machine, random: Random): Boot {
-    const { clock, version } = machine;
+    const { clock } = machine;
     const boot = boots.get(clock.boot) ?? new Boot();
-    if (version >= 3 && rootOf(machine)?.container === undefined) boots.set(clock.boot, boot);
+    if (rootOf(machine)?.container === undefined) boots.set(clock.boot, boot);
     const skippedIds = random.below(skippedIdsMax);
     // Boots often repeat their ids, so the id in an old pid file can belong to the new server itself.
-    const isPlain = version >= 3 && boot.lastId === firstId && random.below(2) === 0;
+    const isPlain = boot.lastId === firstId && random.below(2) === 0;
     if (!isPlain) boot.lastId += skippedIds;
     return boot;
   }

@@ -149,7 +149,7 @@ export class Caller {
       if (wait.onSignal !== undefined && this.process.interrupts(this.thread)) return wait.onSignal;
       const { stops } = this.process;
       yield wait;
-      if (wait.failsAfterStop && this.process.stops > stops && this.machine.version >= 3) return E.INTR;
+      if (wait.failsAfterStop && this.process.stops > stops) return E.INTR;
     }
   }
 

@@ -141,7 +141,7 @@ export class Kernel {
     this.observer = observer;
     this.#launch = launch;
     this.#entropy = windowed(random.fork("entropy"), machine);
-    if (machine.version >= 3) machine.clock.jumpWatchers.add(this.#onJump);
+    machine.clock.jumpWatchers.add(this.#onJump);
     this.scheduler = new Scheduler(machine.timeline, windowed(random.fork("switches"), machine), (thread) => {
       const process = this.processes.get(thread.processId);
       assert(
@@ -153,8 +153,7 @@ export class Kernel {
       this.running = process;
       step(thread, process);
       this.running = undefined;
-      if (thread.state === "ended" && thread.id !== process.id && machine.version >= 3)
-        process.pastCpuNs += thread.cpuNs;
+      if (thread.state === "ended" && thread.id !== process.id) process.pastCpuNs += thread.cpuNs;
       if (process.timers.size > 0) for (const timer of process.timers.values()) timer.afterStep();
     });
   }
@@ -178,7 +177,7 @@ export class Kernel {
     const { role, image, output, input = this.files.entryAt(this.files.root, "/dev/null").open(O.readOnly) } = command;
     assert(typeof input !== "number", "each machine has /dev/null");
     const create = (id: number, origin = command): Process => {
-      const made = new Process(id, new AddressSpace(id, this.machine.version), origin);
+      const made = new Process(id, new AddressSpace(id), origin);
       for (const stream of [input, output, output]) made.add(stream, 0);
       if (role !== undefined) made.group = id;
       if (role === "exec" || id === initId) [made.session, made.absentParentId] = [id, 0];
@@ -229,7 +228,7 @@ export class Kernel {
     process.credentials = caller.credentials;
     process.exitSignal = signals.child;
     process.unshare();
-    process.space = new AddressSpace(this.newId(), this.machine.version);
+    process.space = new AddressSpace(this.newId());
     const thread = this.addThread(process, this.#launchFor(process), process.id);
     thread.mask = caller.mask;
     thread.pending.push(...caller.pending);
@@ -362,8 +361,8 @@ export class Kernel {
     this.#tellParent(process, status);
   }
 
-  #launchFor({ space, name }: Process): Tracee {
-    return this.#launch(space.addresses, `${name} on ${this.machine.name}`);
+  #launchFor({ name }: Process): Tracee {
+    return this.#launch(`${name} on ${this.machine.name}`);
   }
 
   #load(process: Process, thread: Thread): void {

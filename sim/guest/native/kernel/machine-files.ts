@@ -1,6 +1,6 @@
 /*
- * The files of /proc, /sys and /dev that the machine has from version 3 on, beside or instead of those of
- * `system-files.ts`. Libraries for metrics and checks at a server's start parse them, so they have the formats of Linux.
+ * The files of /proc, /sys and /dev that libraries for metrics and checks at a server's start parse, so they have the
+ * formats of Linux. `system-files.ts` has the basic ones.
  * They list no addresses or routes of IPv6.
  * Source: proc(5) and sysfs(5).
  */
@@ -42,12 +42,12 @@ const interfaceFiles: Trees = {
   ].join("\n"),
 };
 
-const networkFilesOf = ({ isContainer, processes, machine: { version, ip } }: Kernel): EntryMaker =>
+const networkFilesOf = ({ processes, machine: { ip } }: Kernel): EntryMaker =>
   directoryEntry(() =>
     childrenOf({
       ...interfaceFiles,
-      ...((isContainer || version >= 5) && socketTablesOf(processes)),
-      ...(version >= 5 && routeFilesOf(ip)),
+      ...socketTablesOf(processes),
+      ...routeFilesOf(ip),
     }),
   );
 
@@ -55,7 +55,7 @@ const networkFilesOf = ({ isContainer, processes, machine: { version, ip } }: Ke
 const addedTo = (kernel: Kernel): { readonly [directory: string]: Trees } => ({
   "/dev": {
     tty: (path) => ({ ...deviceEntry(() => noBytes)(path), open: () => E.NXIO }),
-    ...(kernel.machine.version >= 5 && kernel.terminals.devices),
+    ...kernel.terminals.devices,
   },
   "/proc": {
     cmdline: "root=/dev/root ro",
@@ -97,10 +97,7 @@ const addedTo = (kernel: Kernel): { readonly [directory: string]: Trees } => ({
     ...(kernel.isContainer && { fs: { cgroup: { "cpu.max": "max 100000", "memory.max": "max" } } }),
     block: {},
     class: {
-      net:
-        kernel.machine.version >= 5
-          ? interfaceFoldersOf(kernel.machine.ip)
-          : { lo: { mtu: 65_536, operstate: "unknown" }, eth0: { mtu: 1_500, operstate: "up" } },
+      net: interfaceFoldersOf(kernel.machine.ip),
     },
     kernel: {
       mm: {
@@ -126,7 +123,7 @@ const addedTo = (kernel: Kernel): { readonly [directory: string]: Trees } => ({
   },
 });
 
-/** Call it after the older files are mounted. */
+/** Call it after the files of `system-files.ts` are mounted. */
 export function mountMachineFiles(kernel: Kernel): void {
   for (const [directory, trees] of Object.entries(addedTo(kernel)))
     for (const [path, make] of Object.entries(childrenOf(trees, `${directory}/`))) kernel.files.mount(path, make);

@@ -8,11 +8,11 @@ import { textPlacesOf } from "./loader.ts";
 import type { Process } from "./process.ts";
 
 /** The contents of these two files. They are empty for a process that has exited, or has unmapped its stack. */
-export function textsOf({ image, space, liveThreads }: Process): {
+export function textsOf({ image, liveThreads }: Process): {
   readonly cmdline: Buffer;
   readonly environ: Buffer;
 } {
-  const { wordsAt, variablesAt, end } = textPlacesOf(image, space);
+  const { wordsAt, variablesAt, end } = textPlacesOf(image);
   const both = unlessRefusal(() => liveThreads[0]?.tracee.read(wordsAt, end - wordsAt)) ?? noBytes;
   const words = both.subarray(0, variablesAt - wordsAt);
   // A title that has replaced the last zero of the arguments goes on in the environment.

@@ -87,11 +87,11 @@ export class Timer {
 
   /** Without a deadline, it stops. */
   set(deadline?: Deadline, everyNs = 0): void {
-    const { clock, version } = this.#machine;
+    const { clock } = this.#machine;
     this.#deadline = deadline;
     this.#periodsNs = 0;
     this.everyNs = everyNs;
-    if (deadline !== undefined && version >= 3) clock.jumpWatchers.add(this.#schedule);
+    if (deadline !== undefined) clock.jumpWatchers.add(this.#schedule);
     else clock.jumpWatchers.delete(this.#schedule);
     this.#schedule();
   }
@@ -115,8 +115,7 @@ export class Timer {
     const expirations = everyNs > 0 ? 1 + Math.floor(lateNs / everyNs) : 1;
     this.#periodsNs += expirations * everyNs;
     if (everyNs === 0) this.set();
-    else if (this.#machine.version >= 3 || typeof this.clock === "function") this.#schedule();
-    else this.set(after(this.#machine, everyNs - (lateNs % everyNs)), everyNs);
+    else this.#schedule();
     this.#fire(expirations);
   }
 }

@@ -3,7 +3,6 @@
  */
 import { posix } from "node:path";
 import type { Place, TreeNode } from "../../../../scenarios/disk/file-tree.ts";
-import type { MachineVersion } from "../../../../scenarios/plan/machine-version.ts";
 import { cText, ints, noBytes, padded, roundUp } from "../bytes.ts";
 import { DiskEntry } from "../files/disk-files.ts";
 import type { Entry } from "../files/entry.ts";
@@ -47,12 +46,10 @@ const kindOf = ({ type }: TreeNode): number => (type === "directory" ? IN.isDire
 export class Inotify extends OpenFile {
   readonly #watches = new Map<Subject, { readonly id: number; readonly mask: number }>();
   readonly #events: Buffer[] = [];
-  readonly #mutedEvents: number;
   #lastId = 0;
 
-  constructor(flags: number, version: MachineVersion) {
+  constructor(flags: number) {
     super(O.readOnly | (flags & O.nonBlocking));
-    this.#mutedEvents = version >= 3 ? 0 : IN.attributes | IN.closeWritable | IN.ignored;
   }
 
   override get unreadBytes(): number {
@@ -107,7 +104,7 @@ export class Inotify extends OpenFile {
     const record = isFull
       ? ints(-1, IN.overflow, 0, 0)
       : padded(16 + nameBytes, ints(id, event, cookie, nameBytes), text);
-    if (event & this.#mutedEvents || this.#events.at(-1)?.equals(record)) return;
+    if (this.#events.at(-1)?.equals(record)) return;
     this.#events.push(record);
     this.notify();
   }

@@ -1,45 +1,24 @@
 /*
  * Where the parts of a guest lie in its memory.
  */
-import type { MachineVersion } from "../../../../scenarios/plan/machine-version.ts";
 import { pageBytes } from "../bytes.ts";
 import { processor } from "../processor/current.ts";
+
+const { programsBelow } = processor.layouts;
 
 /**
  * The addresses of a guest. The kernel's random addresses lie above `randomFrom`, and all that the simulator chooses below
  * it. So they are fixed without personality(2), which Docker's default profile refuses.
  */
-export interface Addresses {
-  readonly mappingsBelow: number;
-  readonly programAt: number;
-  readonly heapAt: number;
-  readonly stackAt: number;
-  /** One page of code, and then one page that all guests share with the supervisor. */
-  readonly codeAt: number;
-  readonly randomFrom: number;
-}
-
-const { programsBelow } = processor.layouts;
-const addresses: Addresses = {
+export const addresses = {
   mappingsBelow: programsBelow - 0x50_0000_0000,
   programAt: programsBelow - 0x40_0000_0000,
   heapAt: programsBelow - 0x20_0000_0000,
   stackAt: programsBelow - 0x8_0000_0000,
+  /** One page of code, and then one page that all guests share with the supervisor. */
   codeAt: programsBelow - 0x4_0000_0000,
   randomFrom: programsBelow,
-};
-
-const addressesBeforeVersion3: Addresses = {
-  mappingsBelow: 0x4c00_0000_0000,
-  programAt: 0x4d00_0000_0000,
-  heapAt: 0x4e00_0000_0000,
-  stackAt: 0x4f00_0000_0000,
-  codeAt: 0x5000_0000_0000,
-  randomFrom: 0x5500_0000_0000,
-};
-
-/** Returns the same object for each guest of that version. */
-export const addressesOf = (version: MachineVersion): Addresses => (version >= 3 ? addresses : addressesBeforeVersion3);
+} as const;
 
 /** The stack of a program's first thread. */
 export const layout = {
@@ -51,7 +30,7 @@ export const layout = {
 /** The offsets in the shared page. `pace` has the time of each reading, and `scratch` the arguments of real calls. */
 export const shared = { monotonicNs: 0, wallNs: 8, readings: 16, readingsNs: 24, pace: 64, scratch: 192 } as const;
 /** The address of the shared page in each guest. */
-export const sharedPageAt = ({ codeAt }: Addresses): number => codeAt + pageBytes;
+export const sharedPageAt = addresses.codeAt + pageBytes;
 
 /** The offsets in the page of code. It begins with the tables that make it a vDSO. */
 export const codeOffsets = { vdso: 0x400, gate: 0x500, path: 0x520, launcher: 0x600, filter: 0xb00 } as const;

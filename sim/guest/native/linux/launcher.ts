@@ -6,7 +6,7 @@ import { cText, ints, longs, padded, pageBytes } from "../bytes.ts";
 import { elfHeader } from "../elf/headers.ts";
 import type { Registers } from "../processor/contract/registers.ts";
 import { processor } from "../processor/current.ts";
-import { type Addresses, codeOffsets, sharedPageAt } from "./addresses.ts";
+import { addresses, codeOffsets, sharedPageAt } from "./addresses.ts";
 import { callName, callNumber, workingDirectory } from "./call-numbers.ts";
 
 const [{ code }, machine] = [processor, processor.names.elf];
@@ -51,7 +51,7 @@ function filter(gateAt: number): Buffer {
 }
 
 /** A shared library whose clocks show the time in the shared page. */
-function vdso(placed: Addresses): Buffer {
+function vdso(): Buffer {
   const [dynamicAt, hashAt, versionAt, versionsAt, symbolsAt, namesAt] = [0x100, 0x1a0, 0x1c0, 0x1e0, 0x200, 0x300];
   const header = elfHeader({ type: 3, machine, entryAt: 0 }, [
     { type: 1, flags: 5, offset: 0, at: 0, fileBytes: pageBytes, sizeBytes: pageBytes },
@@ -72,7 +72,7 @@ function vdso(placed: Addresses): Buffer {
   ints(0x2_0000, 0x2_0002).copy(page, versionsAt);
   const versions = [0x6fff_fff0, versionsAt, 0x6fff_fffc, versionAt, 0x6fff_fffd, 1];
   longs(4, hashAt, 5, namesAt, 6, symbolsAt, 10, names.length, 11, 24, 14, 1, ...versions).copy(page, dynamicAt);
-  code.vdso({ ownAt: placed.codeAt + codeOffsets.vdso, sharedAt: sharedPageAt(placed) }).copy(page, codeOffsets.vdso);
+  code.vdso({ ownAt: addresses.codeAt + codeOffsets.vdso, sharedAt: sharedPageAt }).copy(page, codeOffsets.vdso);
   return page;
 }
 
@@ -85,12 +85,11 @@ export const launcherSteps = ["start", "ptrace", "seccomp", "prctl"] as const;
  *
  * @param sharedPath opens the shared page
  */
-export function launcher(placed: Addresses, sharedPath: string, supervisorId: number): Buffer {
-  const sharedAt = sharedPageAt(placed);
+export function launcher(sharedPath: string, supervisorId: number): Buffer {
   const call = (name: string, ...values: number[]): Buffer => code.call(callNumber(name), ...values);
   const expect = (result: number, step: (typeof launcherSteps)[number]): Buffer =>
     code.unless(result, call("exit_group", launcherSteps.indexOf(step)));
-  const at = (offset: number): number => placed.codeAt + offset;
+  const at = (offset: number): number => addresses.codeAt + offset;
   const [parentDeathSignal, noNewPrivileges, setCounter, zerosAt] = [1, 38, 26, at(codeOffsets.launcher - 8)];
   const steps = [
     // Until ptrace ties it to the supervisor, only these two steps keep it from outliving a killed one.
@@ -98,7 +97,7 @@ export function launcher(placed: Addresses, sharedPath: string, supervisorId: nu
     ...[call("setpgid", 0, 0), call("rt_sigprocmask", 2, zerosAt, 0, 8)],
     ...[0, 1, 2].map((descriptor) => call("close", descriptor)),
     ...[call("openat", workingDirectory, at(codeOffsets.path), 2), expect(0, "start")],
-    ...[call("mmap", sharedAt, pageBytes, 3, 0x11, 0, 0), call("close", 0)],
+    ...[call("mmap", sharedPageAt, pageBytes, 3, 0x11, 0, 0), call("close", 0)],
     // A reading of the processor's counter of time raises SIGSEGV from now on.
     call("prctl", setCounter, 2),
     expect(0, "prctl"),
@@ -106,7 +105,7 @@ export function launcher(placed: Addresses, sharedPath: string, supervisorId: nu
     call("prctl", noNewPrivileges, 1, 0, 0, 0),
     ...[call("seccomp", 1, 0, at(codeOffsets.filter)), expect(0, "seccomp"), code.call(gateEnd)],
   ];
-  const [page, program] = [vdso(placed), filter(at(codeOffsets.gate))];
+  const [page, program] = [vdso(), filter(at(codeOffsets.gate))];
   code.gate(gateEnd).copy(page, codeOffsets.gate);
   cText(sharedPath).copy(page, codeOffsets.path);
   const stepBytes = Buffer.concat(steps).copy(page, codeOffsets.launcher);

@@ -45,20 +45,14 @@ const traceSteps = { min: 32, perAlarm: 128, roundsAfterRest: 8 } as const;
 /** Runs one thread, and finds the loops in which it waits. */
 export class LoopWatch {
   readonly #tracee: Tracee;
-  readonly #passesLocks: boolean;
   /** Set while the thread stands in a loop. */
   #rest: { readonly loop: Loop; readonly at: number; readonly snapshot: Snapshot } | undefined;
   #rests = 0;
   /** The length of the trace that has shown its last loop. */
   #provenSteps = 0;
 
-  /**
-   * @param passesLocks a loop rests before each of its atomic instructions in turn. At one fixed point it might hold the
-   *   lock that another thread needs to end it
-   */
-  constructor(tracee: Tracee, passesLocks: boolean) {
+  constructor(tracee: Tracee) {
     this.#tracee = tracee;
-    this.#passesLocks = passesLocks;
   }
 
   /**
@@ -107,7 +101,9 @@ export class LoopWatch {
 
   *#restIn(loop: Loop): Stepping<void> {
     const { executed, places } = loop;
-    const atomics = executed.flatMap(({ isAtomic }, position) => (isAtomic && this.#passesLocks ? position : []));
+    // A loop rests before each of its atomic instructions in turn. At one fixed point it might hold the lock that
+    // another thread needs to end it.
+    const atomics = executed.flatMap(({ isAtomic }, position) => (isAtomic ? position : []));
     const position = atomics[this.#rests % atomics.length] ?? loop.position;
     const steps = (position - loop.position + executed.length) % executed.length;
     // Another thread may watch a counter as a sign of life.

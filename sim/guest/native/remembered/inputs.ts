@@ -8,7 +8,7 @@ import type { Input, Values } from "./tree.ts";
 
 /** The kinds of inputs. An answer has the result or the error in `a`. */
 export const kinds = {
-  /** `a` tells the layouts of addresses apart. The answer has the registers. */
+  /** The answer has the registers. */
   launch: 0,
   /** The bytes are the registers, and then the clocks if the thread reads them. See `answerOfRun`. */
   run: 1,

@@ -10,7 +10,6 @@ import { noBytes } from "../bytes.ts";
 import { callName } from "../linux/call-numbers.ts";
 import { Obstacle } from "../linux/errors.ts";
 import { supervisor } from "../linux/supervisor.ts";
-import type { Tracee } from "../linux/tracee.ts";
 import type { Copies } from "./copies.ts";
 import { Difference, hasVaryingAnswer, kinds, RecallFailure } from "./inputs.ts";
 import { RealProgram } from "./real-program.ts";
@@ -51,7 +50,6 @@ const waitingCall = /^(?:connect|accept|recv|epoll_p?wait|p?poll|p?select|wait)/
 /** One for each launch and each fork. */
 export class Program {
   readonly context: RunContext;
-  readonly addresses: Tracee["addresses"];
   readonly #name: string;
   /** Undefined after it has left the tree. */
   #step: Step | undefined = root;
@@ -64,10 +62,9 @@ export class Program {
   /** That of its real threads. */
   #core = 0;
 
-  constructor(context: RunContext, addresses: Tracee["addresses"], name: string) {
+  constructor(context: RunContext, name: string) {
     this.#name = name;
     this.context = context;
-    this.addresses = addresses;
   }
 
   get isInTree(): boolean {
@@ -107,7 +104,7 @@ export class Program {
     const [{ tree, live, onlyRecords }, here] = [this.context, this.#step];
     assert(here !== undefined, "a program without a process is in the tree");
     const clocks = Buffer.from(supervisor().clockBytes);
-    this.#real = new RealProgram(this.addresses);
+    this.#real = new RealProgram();
     this.#core = supervisor().core();
     live.add(this.#real);
     try {
@@ -131,7 +128,7 @@ export class Program {
 
   /** The child continues the path of its parent. A fork changes nothing in the parent. */
   fork(thread: number): Program {
-    const child = new Program(this.context, this.addresses, this.#name);
+    const child = new Program(this.context, this.#name);
     const input = { kind: kinds.fork, thread, a: 0, b: 0, bytes: noBytes };
     child.#step = this.#step;
     if (child.recall(input) !== undefined) return child;

@@ -37,7 +37,7 @@ export class RememberedPrograms {
     if (this.#tree.isFull && ++this.#fullRuns > fullRunsMax) this.clear();
     const context = this.#contextFor(use);
     try {
-      const value = await run((addresses, name) => RememberedTracee.launch(new Program(context, addresses, name)));
+      const value = await run((name) => RememberedTracee.launch(new Program(context, name)));
       if (context.failure !== undefined) throw context.failure;
       this.#copies.afterRun();
       return { value, recalled: context.recalled, changedFile: context.changedFile };

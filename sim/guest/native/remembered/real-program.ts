@@ -6,7 +6,7 @@ import { assert } from "../../../../core/index.ts";
 import { cText, noBytes } from "../bytes.ts";
 import { Obstacle, Refusal } from "../linux/errors.ts";
 import { must, supervisor } from "../linux/supervisor.ts";
-import { alarmMs, noBreakpoints, RealTracee, type Tracee } from "../linux/tracee.ts";
+import { alarmMs, noBreakpoints, RealTracee } from "../linux/tracee.ts";
 import { answerOfRun, answerWith, kinds, type RealCall, stateOf, textOf } from "./inputs.ts";
 import type { Input, Values } from "./tree.ts";
 
@@ -38,14 +38,9 @@ const done = answerWith();
 
 /** It begins without threads. Its owner must call `end`. */
 export class RealProgram {
-  readonly #addresses: Tracee["addresses"];
   /** By their numbers. An ended thread leaves a gap. */
   #threads: (RealThread | undefined)[] = [];
   #hasForkAdvice = false;
-
-  constructor(addresses: Tracee["addresses"]) {
-    this.#addresses = addresses;
-  }
 
   /** A fork cannot copy two processes that share their memory. */
   get canFreeze(): boolean {
@@ -60,7 +55,7 @@ export class RealProgram {
   perform(input: Input): Values {
     try {
       if (input.kind !== kinds.launch) return this.#answer(input) ?? this.#change(input) ?? done;
-      return answerWith(stateOf(this.#add(RealTracee.launch(this.#addresses)).tracee));
+      return answerWith(stateOf(this.#add(RealTracee.launch()).tracee));
     } catch (error) {
       if (error instanceof Refusal) return answerWith(noBytes, error.result);
       throw error;
@@ -69,7 +64,7 @@ export class RealProgram {
 
   /** The guest's own fork(2). */
   fork(thread: number): RealProgram {
-    const child = new RealProgram(this.#addresses);
+    const child = new RealProgram();
     child.#add(this.tracee(thread).clone("copy"));
     child.#hasForkAdvice = this.#hasForkAdvice;
     return child;

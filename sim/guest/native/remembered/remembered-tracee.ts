@@ -31,7 +31,6 @@ interface Family {
 /** Its methods also throw `RecallFailure`. */
 export class RememberedTracee implements Tracee {
   readonly registers = processor.registers.create();
-  readonly addresses: Tracee["addresses"];
   onTick: (() => void) | undefined;
   guard: PageGuard | undefined;
   readonly #state = stateOf(this);
@@ -47,7 +46,6 @@ export class RememberedTracee implements Tracee {
   #hasEnded = false;
 
   private constructor(program: Program, family: Family = { created: 0, live: 0 }) {
-    this.addresses = program.addresses;
     this.#program = program;
     this.#family = family;
     this.#number = family.created++;
@@ -57,7 +55,7 @@ export class RememberedTracee implements Tracee {
   /** Returns the first thread of a new program. */
   static launch(program: Program): RememberedTracee {
     const tracee = new RememberedTracee(program);
-    tracee.#state.set(tracee.#ask(kinds.launch, program.addresses.codeAt).bytes);
+    tracee.#state.set(tracee.#ask(kinds.launch).bytes);
     return tracee;
   }
 
@@ -103,7 +101,7 @@ export class RememberedTracee implements Tracee {
 
   share(bytes: Uint8Array): number {
     this.#shared = bytes;
-    return supervisor().share(this.addresses, bytes);
+    return supervisor().share(bytes);
   }
 
   call(name: string, ...values: readonly number[]): number {

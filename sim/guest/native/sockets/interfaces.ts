@@ -134,13 +134,11 @@ export class RouteSocket extends SocketFile {
   readonly peerName = padded(12, shorts(family.netlink));
   readonly name: Buffer;
   readonly #ip: number;
-  readonly #hasSubnetRoute: boolean;
   readonly #inbox: Buffer[] = [];
 
-  constructor(kind: SocketKind, flags: number, { ip, version }: Machine, processId: number) {
+  constructor(kind: SocketKind, flags: number, { ip }: Machine, processId: number) {
     super(kind, flags);
     this.#ip = ip;
-    this.#hasSubnetRoute = version >= 5;
     this.name = Buffer.concat([shorts(family.netlink, 0), ints(processId, 0)]);
   }
 
@@ -165,7 +163,7 @@ export class RouteSocket extends SocketFile {
     if (bytes.length <= headerBytes) return E.INVAL;
     const request = Buffer.from(bytes);
     const [type, flags, body] = [request.readUInt16LE(4), request.readUInt16LE(6), request.subarray(headerBytes)];
-    const isList = (flags & messageFlags.dump) !== 0 || this.kind.isLenient;
+    const isList = (flags & messageFlags.dump) !== 0;
     const message = (ownType: number, parts: readonly Buffer[]): Buffer => {
       const content = Buffer.concat(parts);
       const ownFlags = isList && ownType !== types.error ? messageFlags.multipart : 0;
@@ -191,7 +189,7 @@ export class RouteSocket extends SocketFile {
     const isWanted = ([first]: readonly Buffer[]): boolean => !wantedFamily || first?.[0] === wantedFamily;
     if (type === types.getLinks) return interfaces.map(linkOf);
     if (type === types.getAddresses) return [...interfaces.map(addressOf), loopbackOfIpv6].filter(isWanted);
-    const routes = this.#hasSubnetRoute ? [defaultRoute, subnetRouteOf(interfaces[1])] : [defaultRoute];
+    const routes = [defaultRoute, subnetRouteOf(interfaces[1])];
     return type === types.getRoutes ? routes.filter(isWanted) : [];
   }
 

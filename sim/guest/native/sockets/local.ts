@@ -104,7 +104,7 @@ export class LocalSocket extends SocketFile {
     if (this.#isDatagram) return E.OPNOTSUPP;
     if (this.#key === undefined || this.#peer !== undefined) return E.INVAL;
     this.#backlog ??= [];
-    if (!this.kind.isLenient) this.#backlogMax = backlogMax;
+    this.#backlogMax = backlogMax;
     this.#wakeSenders();
     this.#credentials = this.#names.callerIds("effective");
     return 0;
@@ -168,7 +168,7 @@ export class LocalSocket extends SocketFile {
 
   override setOption(name: string, value: Buffer): number {
     const result = super.setOption(name, value);
-    if (name !== option.sendBuffer || this.kind.isLenient) return result;
+    if (name !== option.sendBuffer) return result;
     this.#bufferBytes = this.getOption(name).readInt32LE();
     if (this.#peer !== undefined) {
       this.#peer.#senders.add(this);
@@ -243,7 +243,7 @@ export class LocalSocket extends SocketFile {
   }
 
   get #passesCredentials(): boolean {
-    return !this.kind.isLenient && this.isOn(option.passCredentials);
+    return this.isOn(option.passCredentials);
   }
 
   get #isDatagram(): boolean {

@@ -76,7 +76,7 @@ export class TcpSocket extends InternetSocket<StreamSocket> {
   override listen(backlogMax: number): number {
     if (this.inner.connection !== undefined) return E.INVAL;
     if (this.inner.address === undefined) this.inner.bind(unbound);
-    const begins = this.kind.isLenient ? this.inner.listener === undefined : !this.isListening;
+    const begins = !this.isListening;
     const result = begins ? resultOf(this.inner.listen()) : 0;
     if (begins && result === 0) this.shutBits = 0;
     this.inner.limitBacklog(backlogMax);
@@ -94,7 +94,7 @@ export class TcpSocket extends InternetSocket<StreamSocket> {
   }
 
   connect(bytes: Buffer): number {
-    if (bytes.length >= 2 && bytes.readUInt16LE() === noFamily && !this.kind.isLenient)
+    if (bytes.length >= 2 && bytes.readUInt16LE() === noFamily)
       return this.inner.listener === undefined ? this.#disconnect() : this.shutDown(shut.reading);
     const status = this.#status;
     if (status === E.INPROGRESS) return E.ALREADY;
@@ -122,7 +122,7 @@ export class TcpSocket extends InternetSocket<StreamSocket> {
   }
 
   override shutDown(bits: number): number {
-    if (this.#status === E.INPROGRESS && !this.kind.isLenient) return this.#disconnect();
+    if (this.#status === E.INPROGRESS) return this.#disconnect();
     if (this.inner.listener !== undefined) {
       if (this.isListening && bits & shut.reading) this.inner.close();
     } else if (this.inner.shutDown(bits) !== 0) return E.NOTCONN;

@@ -74,7 +74,7 @@ export class UdpSocket extends InternetSocket<DatagramSocket> {
   }
 
   override setOption(name: string, value: Buffer): number {
-    const membership = this.kind.isLenient ? undefined : membershipOptions.get(name);
+    const membership = membershipOptions.get(name);
     if (membership === undefined) {
       const result = super.setOption(name, value);
       if (name === options.multicastInterface) this.inner.setOption(name, interfaceIpIn(value));
@@ -89,7 +89,6 @@ export class UdpSocket extends InternetSocket<DatagramSocket> {
 
   /** The control messages of a datagram with that destination, in the order of Linux. */
   #controlsOf(to: Address): readonly Control[] {
-    if (this.kind.isLenient) return [];
     const { clock, ip: own } = this.machine;
     const [index, local] = isLoopback(to.ip) ? [1, to.ip] : [2, own];
     const seconds = Math.floor(clock.wallNs / 1e9);

@@ -9,6 +9,7 @@ import { namesOfCode } from "../kernel/address-space.ts";
 import type { Process } from "../kernel/process.ts";
 import { type RealMapping, realMappingsOf } from "../kernel/system-files.ts";
 import type { Thread } from "../kernel/thread.ts";
+import { addresses } from "../linux/addresses.ts";
 import { Symbols } from "./symbols.ts";
 
 /** A mapped program or library. */
@@ -38,7 +39,7 @@ export class Modules {
 
   at(address: number): Module | undefined {
     const mapping = this.#code.find((each) => covers(each, address));
-    if (mapping === undefined || covers(mapping, this.#process.space.addresses.codeAt)) return undefined;
+    if (mapping === undefined || covers(mapping, addresses.codeAt)) return undefined;
     if (!this.#modules.has(mapping)) this.#modules.set(mapping, this.#read(mapping, address));
     return this.#modules.get(mapping);
   }
@@ -53,7 +54,7 @@ export class Modules {
     if (tables === undefined || segment === undefined) return undefined;
     const shift = address - (segment.at + inFile - segment.offset);
     const { entry, isMovable } = this.#process.image.program;
-    const isProgram = shift === (isMovable ? this.#process.space.addresses.programAt : 0);
+    const isProgram = shift === (isMovable ? addresses.programAt : 0);
     const fileName = path === mapping.path ? (namesOfCode.get(path) ?? basename(path)) : "library";
     return {
       // The file of a library has its exact version in its name, which differs between computers.

@@ -188,7 +188,7 @@ export class FileCalls {
     meter?.noteWork(bytes.length / bytesPerEvent);
     yield { call: "write", path: pathOf(node), apply };
     this.watches.changed(node, "content");
-    if (open.isSynchronous) yield disk.syncOfRange(node, { range, handle });
+    if (open.isSynchronous) yield disk.syncOf(node, { range, handle });
     return range.end - range.start;
   }
 

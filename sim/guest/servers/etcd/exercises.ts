@@ -9,7 +9,6 @@ import type { BesideLoad, MakeFault } from "../../../../scenarios/drive/server.t
 import { atOnce, computed, ready } from "../../../../scenarios/drive/work.ts";
 import type { Untested } from "../../../../scenarios/findings/untested.ts";
 import type { ExerciseName } from "../../../../scenarios/plan/exercises.ts";
-import { machineVersionOf } from "../../../../scenarios/plan/machine-version.ts";
 import type { Plan } from "../../../../scenarios/plan/plan.ts";
 import { restoreWordsOf } from "../../../../scenarios/server/etcd/exercise/backups.ts";
 import { ExerciseRun } from "../../../../scenarios/server/etcd/exercise/exercise-run.ts";
@@ -34,8 +33,6 @@ interface Etcd {
 const possibleOf = (names: readonly ExerciseName[], { builds }: Plan) =>
   names.filter((name) => name !== "v2" || areOwn(builds));
 
-const canRestore = (plan: Plan): boolean => areOwn(plan.builds) && machineVersionOf(plan) >= 5;
-
 /** The parts of the plan's exercises that only a drill runs. */
 export function untestedExercises(plan: Plan): readonly Untested[] {
   if (plan.exercises === undefined) return [];
@@ -46,8 +43,8 @@ export function untestedExercises(plan: Plan): readonly Untested[] {
     ...([...during, ...after].includes("v2") && !areOwn(plan.builds)
       ? [entry("v2", "this exercise needs Faultline's member")]
       : []),
-    ...(procedures.includes("restore") && !canRestore(plan)
-      ? [entry("restore", "this closing step needs a new plan of Faultline's member")]
+    ...(procedures.includes("restore") && !areOwn(plan.builds)
+      ? [entry("restore", "this closing step needs Faultline's member")]
       : []),
   ];
 }
@@ -66,7 +63,7 @@ export function beginExercises(
     ...plan.exercises,
     during: possibleOf(during, plan),
     after: possibleOf(after, plan),
-    procedures: procedures.filter((name) => (name !== "restore" || canRestore(plan)) && repetition === 0),
+    procedures: procedures.filter((name) => (name !== "restore" || areOwn(plan.builds)) && repetition === 0),
   };
   const cluster = clusterOf(stage, etcd, makeFault);
   const random = stage.random.fork("exercises");

@@ -5,7 +5,6 @@
 import { assert, type MemberId, memberIdOf } from "../../../../core/index.ts";
 import { logMessageOf } from "../../../../scenarios/drive/logs/crash-log.ts";
 import { type Work, within } from "../../../../scenarios/drive/work.ts";
-import { machineVersionOf } from "../../../../scenarios/plan/machine-version.ts";
 import type { PlannedMember } from "../../../../scenarios/plan/plan.ts";
 import {
   logMomentNames,
@@ -53,7 +52,7 @@ export class EtcdMember extends GuestNode {
   constructor(stage: Stage, planned: PlannedMember, observer: MemberObserver) {
     const ip = ipOf(stage.plan.members.indexOf(planned));
     // The site of a native thread is a system call, which belongs to no package.
-    const stallsThreads = buildOf(stage.plan, planned).native !== undefined && machineVersionOf(stage.plan) >= 5;
+    const stallsThreads = buildOf(stage.plan, planned).native !== undefined;
     super(stage, planned, { ip, isOwn: (name) => stallsThreads || name.startsWith("go.etcd.io/") });
     this.#observer = observer;
     this.program = programOf(buildOf(stage.plan, planned));

@@ -8,7 +8,6 @@ import { GrpcClient, type GrpcClientOptions } from "../../../../scenarios/drive/
 import type { BesideLoad, MakeFault } from "../../../../scenarios/drive/server.ts";
 import { ready, sleep, type Work } from "../../../../scenarios/drive/work.ts";
 import type { Untested } from "../../../../scenarios/findings/untested.ts";
-import { machineVersionOf } from "../../../../scenarios/plan/machine-version.ts";
 import { auditedEtcdOf } from "../../../../scenarios/server/etcd/audited.ts";
 import { LostDisks, mayHaveLostState } from "../../../../scenarios/server/etcd/lost-disks.ts";
 import { alarmIn, removedPeerIn } from "../../../../scenarios/server/etcd/member-log.ts";
@@ -52,11 +51,10 @@ export class EtcdServer implements GuestServer {
     const observer = { started: this.#recordSettings, line: this.#read };
     this.#stage = stage;
     this.isOwnMember = areOwn(stage.plan.builds);
-    const losesDisks = this.isOwnMember && machineVersionOf(stage.plan) >= 5;
     this.nodes = stage.plan.members.map((planned) => new EtcdMember(stage, planned, observer));
     this.names = this.nodes.map(({ name }) => name);
     this.operator = operatorOf(stage, this.nodes, this.clientsOf(undefined));
-    this.lostDisks = losesDisks ? new LostDisks(disksOf(stage, this.nodes), this.operator) : undefined;
+    this.lostDisks = this.isOwnMember ? new LostDisks(disksOf(stage, this.nodes), this.operator) : undefined;
     this.audited = auditedEtcdOf({
       ...{ planned: stage.plan.members, clients: this.clientsOf(), later: stage.timeline.later },
       isVoter: (position) => this.servesClients(position),

@@ -13,7 +13,6 @@ import type { TreeImage } from "../../../../scenarios/disk/tree-image.ts";
 import { type Service, type TestFolder, testMachine } from "../../../../scenarios/folder/folder.ts";
 import { commandsIn } from "../../../../scenarios/folder/search/plans.ts";
 import { sharedTreesOf } from "../../../../scenarios/folder/shared-trees.ts";
-import { machineVersionOf } from "../../../../scenarios/plan/machine-version.ts";
 import type { Plan } from "../../../../scenarios/plan/plan.ts";
 import { SimRandom } from "../../../random.ts";
 import type { Machine } from "../../machine/machine.ts";
@@ -61,8 +60,8 @@ export function initializationsOf(
     setupMs,
   ];
   // Only a run knows the time at which a line with `after` begins, and its files may contain that time.
-  const services = machineVersionOf(plan) >= 4 ? folder.services.filter(({ isTask, after }) => !isTask && !after) : [];
-  const trees = machineVersionOf(plan) >= 5 ? sharedTreesOf(folder) : [];
+  const services = folder.services.filter(({ isTask, after }) => !isTask && !after);
+  const trees = sharedTreesOf(folder);
   // The commands begin later, so only the mounts of containers count.
   const sharedUses = trees.flatMap(({ uses }) =>
     uses.length > 1 && uses.some((it) => !it.mount.isReadOnly) ? uses : [],
@@ -72,7 +71,7 @@ export function initializationsOf(
       const sharedPaths = sharedUses.flatMap((it) => (it.service === service.name ? it.mount.path : []));
       const seesProject = service.container?.mounts.some(({ type }) => type === "bind") ?? true;
       const times = [wallMs, seesProject && fileOrder];
-      const inputs = [service, sharedPaths, common, times, plan.machine, plan.hazards, plan.fileSystem, buildFiles];
+      const inputs = [service, sharedPaths, common, times, plan.hazards, plan.fileSystem, buildFiles];
       const derived = new Remembered<Initialization | undefined>("initialization", inputs).recallOr(() => {
         onStart?.(service.name);
         const sources = [...usedAs("read", buildFiles)];
@@ -113,9 +112,9 @@ function initialize(startOn: (disk?: TreeImage) => LoneStart): Initialization | 
 
 function machineOf({ name }: Service, folder: TestFolder, plan: Plan): Machine {
   const hosts = new Hosts(folder);
-  const lone = machineWithData({ name, ip: hosts.ipOf(name) }, machineVersionOf(plan), plan);
+  const lone = machineWithData({ name, ip: hosts.ipOf(name) }, plan);
   for (const other of hosts.all) if (other.name !== name) lone.network.addHost(other.name, other.ip);
-  hosts.describeIn(lone.network, lone.version);
+  hosts.describeIn(lone.network);
   const budgets = new Budgets({ defaults: simulatedBudgets, large: largeBudgets, nowMs: () => lone.timeline.nowMs });
   budgets.terms = termsOfFolder(testMachine, folder.budgets);
   const machine = { ...lone, meter: budgets.meterOf(name) };

@@ -12,8 +12,7 @@ import type { Shell } from "./commands.ts";
 
 /** Call it after `setUpMachine`. @param container undefined: the service sees the files of this computer */
 export function setUpRoot(machine: Machine, container: Container | undefined, { project, times }: Shell): void {
-  const { version } = machine;
   if (container !== undefined)
-    giveRoot(machine, containerRootOf(container, openImage(container.image.digest).root, version, times));
-  else if (version >= 4) giveRoot(machine, hostRootOf(version, project, times));
+    giveRoot(machine, containerRootOf(container, openImage(container.image.digest).root, times));
+  else giveRoot(machine, hostRootOf(project, times));
 }

@@ -34,7 +34,6 @@ import { sharedTreesOf } from "../../../../scenarios/folder/shared-trees.ts";
 import type { HistoryEvent } from "../../../../scenarios/history/history.ts";
 import { unreported } from "../../../../scenarios/history/operations.ts";
 import type { Destruction, PointFault } from "../../../../scenarios/plan/folder-plan.ts";
-import { machineVersionOf } from "../../../../scenarios/plan/machine-version.ts";
 import type { RunResult, Source, StoryStep } from "../../../../scenarios/run.ts";
 import { firstWallUs } from "../../machine/clock.ts";
 import { HalfOpenConnections } from "../../machine/net/half-open.ts";
@@ -135,8 +134,7 @@ export class GuestFolder implements GuestServer {
       later: stage.timeline.later,
       launch,
       mask,
-      historyFile: machineVersionOf(stage.plan) >= 4 ? this.#notes.historyFile : undefined,
-      lacksBudgets: stage.budgets === undefined,
+      historyFile: this.#notes.historyFile,
       start: (name, observer) => this.#start(name, observer),
       startHealthCheck: (name, observer) => this.#node(name).startHealthCheck(observer),
       halfOpen: () =>
@@ -169,7 +167,7 @@ export class GuestFolder implements GuestServer {
       },
     });
     const hosts = new Hosts(folder);
-    hosts.describeIn(stage.network, machineVersionOf(stage.plan));
+    hosts.describeIn(stage.network);
     this.nodes = stage.plan.members.map((planned) => {
       const service = folder.services.find(({ name }) => name === planned.name);
       const isVictim = victimsOf(folder).includes(planned.name);
@@ -192,7 +190,7 @@ export class GuestFolder implements GuestServer {
         incarnationAt: (ip) => this.nodes.find(({ machine }) => machine.ip === ip)?.incarnation,
       });
     });
-    const trees = machineVersionOf(stage.plan) >= 5 ? sharedTreesOf(folder) : [];
+    const trees = sharedTreesOf(folder);
     if (trees.length > 0)
       this.#shared = new SharedMounts(stage, {
         times: this.#parts.shell.times,
@@ -289,7 +287,7 @@ export class GuestFolder implements GuestServer {
 
   filesRead(): Pick<RunResult, "projectFiles"> {
     const { shell, setUp, shortCut, copy } = this.#parts;
-    if (copy?.source.used !== undefined) return { projectFiles: copy.source.used.stamps };
+    if (copy !== undefined) return { projectFiles: copy.source.used.stamps };
     if (shell.project === undefined || shortCut !== undefined) return {};
     const sources = [
       setUp,
@@ -352,7 +350,6 @@ export class GuestFolder implements GuestServer {
   *#setUp(first: Work): Work {
     const state = this.#firstState;
     if (state === undefined) {
-      this.#parts.copy?.source.write?.(this.tester.machine.disk.tree);
       yield* first;
     } else {
       const { machine, guest } = this.tester;
@@ -382,7 +379,7 @@ export class GuestFolder implements GuestServer {
   /** A run without faults lists what a power loss can leave of a service. */
   #withLosses(point: Point): Point {
     const node = this.#node(point.node);
-    if (point.node === testMachine || point.during !== "drivers" || node.machine.version < 4) return point;
+    if (point.node === testMachine || point.during !== "drivers") return point;
     if (!hasDiskFaults(this.#parts.folder, point.node)) return point;
     this.#collectStores(node);
     if (!isFaultless(this.#stage.plan) || this.#listedLosses >= listedLosses.ofRun) return point;
@@ -394,7 +391,7 @@ export class GuestFolder implements GuestServer {
   #notePoint(point: Point): void {
     const { points } = this.#survey;
     points.push(this.#hasNewNote ? { ...point, followsNote: true } : point);
-    this.#stage.budgets?.meterOf(point.node).noteWork(eventsOfPoint);
+    this.#stage.budgets.meterOf(point.node).noteWork(eventsOfPoint);
     // A point in memory gets no power loss, so the next point stands in for it.
     if (!point.isInMemory) this.#hasNewNote = false;
     if (points.length > pointsMax)

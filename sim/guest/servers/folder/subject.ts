@@ -10,7 +10,6 @@ import { commandsIn, misfitOf, withCommands } from "../../../../scenarios/folder
 import type { MachineState } from "../../../../scenarios/folder/search/points.ts";
 import { roundsPlanOf, roundsScenarioOf } from "../../../../scenarios/folder/search/rounds.ts";
 import { excessText } from "../../../../scenarios/folder/suite/fitness.ts";
-import { machineVersionOf, newestMachine } from "../../../../scenarios/plan/machine-version.ts";
 import type { Plan, PlannedFolder } from "../../../../scenarios/plan/plan.ts";
 import { SimRandom } from "../../../random.ts";
 import { hashOf } from "../../compile/cache.ts";
@@ -26,7 +25,8 @@ import { presentProcessor } from "../store/native-programs.ts";
 import { Remembered } from "../store/remembered.ts";
 import type { GuestSubject } from "../subject.ts";
 import { shellOf } from "./commands.ts";
-import type { CopyParts, CopySource } from "./copy/guest-copy.ts";
+import type { CopyParts } from "./copy/guest-copy.ts";
+import type { RealFiles } from "./copy/real-files.ts";
 import { References } from "./copy/references.ts";
 import { loginName } from "./copy/shell.ts";
 import { beginSearch, sourceOf } from "./copy/sources.ts";
@@ -74,19 +74,18 @@ export function folderSubject(planned: PlannedFolder, fileSystem: Plan["fileSyst
     if (misfit !== undefined)
       throw new BuildError(`${folder.target} does not fit: ${misfit}; give the target on which it ran`);
     const wallMs = dateAfterChange(plan, folder);
-    const isDated = wallMs !== undefined && machineVersionOf(plan) >= 4 && plan.folder?.hash !== planned.hash;
+    const isDated = wallMs !== undefined && plan.folder?.hash !== planned.hash;
     return { ...(isDated ? withCommands(plan, { wallMs }) : plan), builds: [], folder: planned };
   };
   const ofServices = folder.services.length > 0 ? (["silentPowerLoss"] as const) : [];
   const hazards = ["tornAppends", "narrowSyncs", "hashedListings", ...ofServices] as const;
   const complete = (plan: Plan): Plan => {
     const [{ wallMs, fileOrder }, user] = [folder, (folder.copy?.format ?? 0) > 1 && loginName()];
-    const adopted = adopt({ ...plan, machine: newestMachine, hazards, ...(fileSystem && { fileSystem }) });
+    const adopted = adopt({ ...plan, hazards, ...(fileSystem && { fileSystem }) });
     return withCommands(adopted, {
       ...(wallMs !== undefined && { wallMs }),
       ...(user && { user }),
       ...(fileOrder && { fileOrder }),
-      ...(folder.copy && { hasRecentDirectories: true }),
     });
   };
   return {
@@ -139,11 +138,11 @@ function withWorld<Result>(
 }
 
 /** The state with which all runs on a copy begin. */
-const copiedStates = new WeakMap<CopySource, MachineState | undefined>();
+const copiedStates = new WeakMap<RealFiles, MachineState | undefined>();
 
 function withCopy<Result>(
   plan: Plan,
-  { source, ...parts }: FolderParts & { readonly source: CopySource },
+  { source, ...parts }: FolderParts & { readonly source: RealFiles },
   options: WorldOptions,
   look: (world: GuestWorld<GuestFolder>) => Result,
 ): Result {
@@ -158,7 +157,7 @@ function withCopy<Result>(
   const record = (baseline: Plan, own: CopyParts) =>
     withWorld(baseline, { folder, shell, setUp, copy: own }, {}, ({ server }) => server.copy?.recorded);
   const finish = (world: GuestWorld<GuestFolder>): Result => {
-    source.used?.requireUnchanged();
+    source.used.requireUnchanged();
     references.keep(world.server.copy?.recorded);
     return look(world);
   };
@@ -187,7 +186,7 @@ function withCopy<Result>(
 function setUpOf(plan: Plan, { folder, shell }: FolderParts & { readonly folder: KeptFolder }): FolderParts["setUp"] {
   const { first, wallMs } = commandsIn(plan);
   if (first === undefined || folder.services.length > 0) return undefined;
-  const { seed, machine, hazards, fileSystem, syncMs } = plan;
+  const { seed, hazards, fileSystem, syncMs } = plan;
   const inputs = [
     first,
     wallMs,
@@ -196,7 +195,6 @@ function setUpOf(plan: Plan, { folder, shell }: FolderParts & { readonly folder:
     folder.commandMs,
     folder.budgets,
     seed,
-    machine,
     hazards,
     fileSystem,
     syncMs,

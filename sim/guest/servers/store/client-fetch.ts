@@ -2,7 +2,6 @@
  * Lets Node's own `fetch` run in virtual time. It finds the simulated network through `net.connect`, like any client.
  * Three things would differ from one run to the next: its pool of connections, its parser, and its garbage.
  */
-import type { MachineVersion } from "../../../../scenarios/plan/machine-version.ts";
 import { fetchInternals, withFetchMode } from "../../../node-internals/fetch.ts";
 import { replace } from "../../../sandbox/replace.ts";
 import { shortFetch } from "./client-short-fetch.ts";
@@ -14,7 +13,7 @@ const realPerformance = performance;
 const { clearResourceTimings } = performance;
 
 /** Gives `fetch` an empty pool. @returns a function that restores the earlier one */
-export function useNodeFetch(machine: MachineVersion): () => void {
+export function useNodeFetch(): () => void {
   const { Pool, use, uses } = fetchInternals();
   // These limits share a timer that outlives the run. Each call of a store file has an earlier limit.
   const pool = withFetchMode(new Pool({ headersTimeout: 0, bodyTimeout: 0, connect: { timeout: 0 } }));
@@ -28,7 +27,7 @@ export function useNodeFetch(machine: MachineVersion): () => void {
     return response;
   };
   const poolOf = () => (uses(pool) ? pool : undefined);
-  const restoreFetch = replace(globalThis, { fetch: machine < 6 ? keeping : shortFetch(keeping, poolOf) });
+  const restoreFetch = replace(globalThis, { fetch: shortFetch(keeping, poolOf) });
   return () => {
     restoreFetch();
     restorePool();

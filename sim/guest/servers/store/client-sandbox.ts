@@ -11,7 +11,6 @@ import childProcess from "node:child_process";
 import { Console } from "node:console";
 import os from "node:os";
 import { Writable } from "node:stream";
-import { machineVersionOf } from "../../../../scenarios/plan/machine-version.ts";
 import type { Plan } from "../../../../scenarios/plan/plan.ts";
 import { runTicks } from "../../../node-internals/event-loop.ts";
 import { fetchInternals, untilParserIsCompiled } from "../../../node-internals/fetch.ts";
@@ -31,7 +30,6 @@ import { ScriptHost } from "../../script/host.ts";
 import { adoptHttp2 } from "../../script/net/http2.ts";
 import { checkResource } from "../../script/refusals.ts";
 import { useNodeFetch } from "./client-fetch.ts";
-import { releasedFetch } from "./client-released-fetch.ts";
 import { type ClientMachine, ClientSockets } from "./client-sockets.ts";
 
 export interface SandboxObserver {
@@ -59,14 +57,13 @@ export class ClientSandbox {
   #isInTicks = false;
 
   /** @throws NodeReleaseError */
-  constructor(plan: Pick<Plan, "seed" | "store" | "machine">, observer: SandboxObserver) {
+  constructor(plan: Pick<Plan, "seed" | "store">, observer: SandboxObserver) {
     for (const probe of [fetchInternals, randomIntCache, nativeFiles, clientSocketInternals]) probe();
     if (plan.store?.inProcess) probeForProcesses();
     // This module keeps the timers that it finds when it is loaded.
     process.getBuiltinModule("node:http2");
     const { onUncaught } = observer;
     const { execSync, execFileSync, spawnSync } = childProcess;
-    const machine = machineVersionOf(plan);
     this.#observer = observer;
     this.scripts = new ScriptHost(this.wake);
     this.#time = new VirtualTime(plan.seed, { clockOffsetMs: () => 0, startMs: () => 0 }, onUncaught);
@@ -80,7 +77,7 @@ export class ClientSandbox {
         // Node runs the remaining ticks in an immediate of its own, which is virtual now. An idle thread would end instead.
         realImmediate(() => undefined);
       }),
-      machine === 1 ? replace(globalThis, { fetch: releasedFetch(observer.onUnsupported) }) : useNodeFetch(machine),
+      useNodeFetch(),
       replace(randomIntCache(), seededBoundaries),
       replace(console, { ...consoleOf(observer.onLine) }),
       replace(childProcess, {

@@ -77,16 +77,13 @@ export function runOnNode(
   files: readonly DataFile[],
   wallMs: number | undefined,
 ) {
-  const lone = machineWithData({ name: `n${position + 1}`, ip: ipOf(position) }, programs.machine);
-  const budgets =
-    programs.machine >= 4
-      ? new Budgets({ defaults: simulatedBudgets, large: largeBudgets, nowMs: () => lone.timeline.nowMs })
-      : undefined;
-  if (budgets && programs.budgetTerms) budgets.terms = programs.budgetTerms;
-  const machine = { ...lone, meter: budgets?.meterOf(lone.name) };
+  const lone = machineWithData({ name: `n${position + 1}`, ip: ipOf(position) });
+  const budgets = new Budgets({ defaults: simulatedBudgets, large: largeBudgets, nowMs: () => lone.timeline.nowMs });
+  if (programs.budgetTerms) budgets.terms = programs.budgetTerms;
+  const machine = { ...lone, meter: budgets.meterOf(lone.name) };
   setUpMachine(machine, files, wallMs);
   machine.disk.countIn(machine.meter, "disk");
-  machine.meter?.noteStart();
+  machine.meter.noteStart();
   const run = (commands: Commands, limitMs: number): LoneOutcome =>
     runAlone(
       machine,
@@ -131,7 +128,7 @@ function initialize(node: PreparedNode, { machine, run, budgets }: ReturnType<ty
   for (const command of node.initialize) {
     const { exitCode, obstacle, lines, files, refusals } = run([command], initializeMsMax);
     sources.push(...(files?.host.sources ?? []));
-    if (budgets?.excess)
+    if (budgets.excess)
       throw new BuildError(`${fileName}: initialize: ${budgets.excess.text}; ${budgets.excess.remedy}`);
     if (exitCode === 0) continue;
     const end =

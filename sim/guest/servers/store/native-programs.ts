@@ -96,11 +96,11 @@ function load({ alone, commands }: LoneNode, programs: Programs) {
  * outputs: those that a node creates if it does not find them.
  */
 function leftoversOf(nodes: readonly LoneNode[], programs: Programs): readonly string[] {
-  const { ownPaths = [], machine } = programs;
+  const { ownPaths = [] } = programs;
   const tried = new Set<string>();
   for (const node of nodes) {
     for (const command of nativeCommandsOf(programs, node.commands)) {
-      const surroundings = surroundingsOf(command, machine);
+      const surroundings = surroundingsOf(command);
       for (const path of namedPathsOf(command, surroundings)) {
         if (tried.has(path) || !existsSync(path) || surroundings.programs.some((each) => isBelow(each, path))) continue;
         tried.add(path);

@@ -5,7 +5,6 @@
 import { readFileSync } from "node:fs";
 import { dirname, resolve } from "node:path";
 import type { BudgetTerms } from "../../../../scenarios/budget/limits.ts";
-import type { MachineVersion } from "../../../../scenarios/plan/machine-version.ts";
 import type { NativePrograms, Plan } from "../../../../scenarios/plan/plan.ts";
 import { splitCommand } from "../../../../scenarios/store/command.ts";
 import {
@@ -39,7 +38,6 @@ export interface Programs extends Pick<NativeCommand, "project" | "ownPaths" | "
     /** It names the files that they have read. */
     readonly project: Project | undefined;
   };
-  readonly machine: MachineVersion;
   /** For the commands that run outside a world. Absent: the defaults. */
   readonly budgetTerms?: BudgetTerms;
   readonly classArchives?: NativePrograms["classArchives"] | undefined;
@@ -52,19 +50,18 @@ export interface Programs extends Pick<NativeCommand, "project" | "ownPaths" | "
  */
 export function nativePrograms(
   builds: Programs["builds"],
-  machine: MachineVersion,
   { path, compiledFiles = {} }: Pick<StoredScript, "path" | "compiledFiles">,
 ): Programs {
-  const project = machine >= 3 ? Project.around(dirname(path)) : undefined;
-  return { builds, isNative: true, machine, project, named: Object.keys(compiledFiles).map((file) => resolve(file)) };
+  const project = Project.around(dirname(path));
+  return { builds, isNative: true, project, named: Object.keys(compiledFiles).map((file) => resolve(file)) };
 }
 
 /** What decides the behaviour of these commands and files, beside the files that they read. It is plain data. */
 export function inputsOf(programs: Programs, commands: Commands, files: PreparedNode["files"]): unknown {
-  const { builds, isNative, machine, project } = programs;
-  const found = isNative && nativeCommandsOf(programs, commands).map((command) => surroundingsOf(command, machine));
+  const { builds, isNative, project } = programs;
+  const found = isNative && nativeCommandsOf(programs, commands).map((command) => surroundingsOf(command));
   const hashed = files.map(({ bytes, ...file }) => [file, bytes && hashOf(bytes)]);
-  return [builds.map(({ hash }) => hash), machine, project?.folder, project?.root, commands, found, hashed];
+  return [builds.map(({ hash }) => hash), project?.folder, project?.root, commands, found, hashed];
 }
 
 /** Returns undefined if all commands can run as WebAssembly. @param names those in the file's `go` */

@@ -10,7 +10,6 @@ import { ClientDropper, detoursOf } from "../../../../reports/socket-trace.ts";
 import { termsOfStore } from "../../../../scenarios/budget/limits.ts";
 import { checkRun } from "../../../../scenarios/check/check-run.ts";
 import { launch, waitFor } from "../../../../scenarios/drive/work.ts";
-import { machineVersionOf } from "../../../../scenarios/plan/machine-version.ts";
 import type { Plan } from "../../../../scenarios/plan/plan.ts";
 import { withBaseline } from "../../../../scenarios/store/baseline.ts";
 import { factsOf, problemOfVaried } from "../../../../scenarios/store/facts.ts";
@@ -160,10 +159,10 @@ export class StoreRun {
       scripts: stored.scripts,
       project: Project.around(dirname(stored.path)),
     };
-    const [{ builds = [], store: planned }, machine] = [this.#plan, machineVersionOf(this.#plan)];
+    const { builds = [], store: planned } = this.#plan;
     const programs = planned?.native
-      ? nativePrograms(builds, machine, stored)
-      : { builds, isNative: false, machine, ...(inProcess && { inProcess }) };
+      ? nativePrograms(builds, stored)
+      : { builds, isNative: false, ...(inProcess && { inProcess }) };
     const problem =
       programs.isNative || inProcess
         ? undefined

@@ -2,7 +2,6 @@
  * A simulated store as commands see it.
  */
 
-import { newestMachine } from "../../../../scenarios/plan/machine-version.ts";
 import type { Plan, PlannedStore } from "../../../../scenarios/plan/plan.ts";
 import type { WorldProfile } from "../../../../scenarios/plan/profile.ts";
 import { fitPlan, type NamedFaults } from "../../../../scenarios/server/fit-plan.ts";
@@ -47,7 +46,7 @@ export function storeSubject(store: PlannedStore, builds: readonly Build[]): Omi
   const scenario = storeScenario(facts, BuildError);
   const withTarget = (plan: Plan): Plan => {
     const members = plan.members.map((member) => member.name);
-    return { machine: newestMachine, ...plan, store, builds: builds.map((build) => ({ ...build, members })) };
+    return { ...plan, store, builds: builds.map((build) => ({ ...build, members })) };
   };
   const adopt = (plan: Plan, named?: NamedFaults): Plan => {
     const fitted = fitPlan(plan, storeFitting(stored.target, facts, randomOf, profile.pace), named);

@@ -46,8 +46,8 @@ interface Identity {
   readonly facts: readonly number[];
   /** These make libraries choose the same code on most models. */
   readonly variables: Readonly<Record<string, string>>;
-  /** The text of /proc/cpuinfo. @param isFull the machine has version 5 or a later one */
-  cpuInfo(isFull: boolean): string;
+  /** The text of /proc/cpuinfo. */
+  cpuInfo(): string;
 }
 
 interface SystemCalls {

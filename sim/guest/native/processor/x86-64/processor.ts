@@ -45,10 +45,9 @@ const saved = { lower: 160, upper: 576, later: 832 } as const;
 /** The numbers of rbp, rsp and rip in DWARF. */
 const register = { frame: 6, stack: 7, instruction: 16 } as const;
 
-function cpuInfo(isFull: boolean): string {
-  const topology = isFull ? "physical id\t: 0\nsiblings\t: 1\ncore id\t\t: 0\n" : "";
-  const flags = isFull ? processorFlags() : "fpu sse sse2";
-  return `processor\t: 0\nmodel name\t: x86_64\ncpu MHz\t\t: 1000.000\n${topology}cpu cores\t: 1\nflags\t\t: ${flags}\n\n`;
+function cpuInfo(): string {
+  const topology = "physical id\t: 0\nsiblings\t: 1\ncore id\t\t: 0\n";
+  return `processor\t: 0\nmodel name\t: x86_64\ncpu MHz\t\t: 1000.000\n${topology}cpu cores\t: 1\nflags\t\t: ${processorFlags()}\n\n`;
 }
 
 /** Any model can run guests. */

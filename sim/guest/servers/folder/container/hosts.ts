@@ -5,7 +5,6 @@
 import { assert } from "../../../../../core/index.ts";
 import type { Container, PublishedPort } from "../../../../../scenarios/folder/container.ts";
 import { clientsOf, machinesOf, type TestFolder, testMachine } from "../../../../../scenarios/folder/folder.ts";
-import type { MachineVersion } from "../../../../../scenarios/plan/machine-version.ts";
 import { anyIp, type Binding, ipText, isLoopback, loopback, loopback6 } from "../../../machine/net/addresses.ts";
 import { answerTo, type HostRecord } from "../../../machine/net/name-server.ts";
 import type { Network, NetworkView } from "../../../machine/net/network.ts";
@@ -62,11 +61,10 @@ export class Hosts {
   }
 
   /** Gives each machine its own view, if the folder has containers, and forwards their ports. */
-  describeIn(network: Network, version: MachineVersion): void {
+  describeIn(network: Network): void {
     if (this.all.some(({ container }) => container !== undefined))
       for (const host of this.all) network.views.set(host.ip, this.#viewOf(host));
     network.forwarding.sharesLocalhost = this.#sharesLocalhost;
-    if (version < 5) return;
     for (const { ip, container } of this.all)
       for (const each of container?.published ?? [])
         network.forwarding.published.bind(this.#bindingOf(each), { machine: ip, address: { ip, port: each.port } });

@@ -1,6 +1,6 @@
 /*
- * Gives a container a copy of the files that an earlier task has prepared. Mounts are copies before version 5 of the
- * machine, and with the setting sharedVolumes=copies.
+ * Gives a container a copy of the files that an earlier task has prepared. Mounts are copies with the setting
+ * sharedVolumes=copies.
  */
 
 import { assert } from "../../../../../core/index.ts";
@@ -12,7 +12,7 @@ import { pointOfMount, rootOf } from "../../../native/files/root.ts";
 /** Call it before the first start of a container. */
 export function takePreparedFiles(machine: Machine, machineOf: (service: string) => Machine): void {
   for (const { path, preparedBy, source } of rootOf(machine)?.container?.mounts ?? []) {
-    if (preparedBy === undefined || (source !== undefined && machine.version >= 5)) continue;
+    if (preparedBy === undefined || source !== undefined) continue;
     const task = machineOf(preparedBy.service);
     const trees = { from: task.disk.tree, to: machine.disk.tree, haveSameLower: true };
     copyChanges(trees, nodeOfMount(task, preparedBy.path), nodeOfMount(machine, path));

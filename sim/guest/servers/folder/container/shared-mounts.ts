@@ -11,7 +11,6 @@ import { isBelow } from "../../../../../reports/paths.ts";
 import type { DirectoryNode, FileTree, TreeNode } from "../../../../../scenarios/disk/file-tree.ts";
 import { testMachine } from "../../../../../scenarios/folder/folder.ts";
 import type { SharedTree, TreeUse } from "../../../../../scenarios/folder/shared-trees.ts";
-import { machineVersionOf } from "../../../../../scenarios/plan/machine-version.ts";
 import type { Disk } from "../../../machine/disk.ts";
 import type { Machine } from "../../../machine/machine.ts";
 import { sharedLowerOf } from "../../../native/files/container-root.ts";
@@ -60,12 +59,11 @@ export class SharedMounts {
   constructor(stage: Stage, parts: SharingParts) {
     this.#stage = stage;
     this.#parts = parts;
-    const version = machineVersionOf(stage.plan);
     const tops = new Map(parts.trees.map((it, at) => [`/${at + 1}-${posix.basename(it.whole.mount.path)}`, it]));
-    this.host = new HostFiles(version, parts.times);
+    this.host = new HostFiles(parts.times);
     this.disk = faultlessDisk(stage, "shared");
     this.disk.tree.clear();
-    this.disk.tree.layOver(sharedLowerOf(tops, this.host, version));
+    this.disk.tree.layOver(sharedLowerOf(tops, this.host));
     this.disk.countIn(parts.machineOf(testMachine).meter, "shared mounts");
     const base = new Volume(this.disk, device);
     for (const [top, tree] of tops) this.#homes.set(tree, this.#homesOf(tree, { part: "", base, top }));

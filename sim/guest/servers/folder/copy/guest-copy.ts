@@ -3,31 +3,15 @@
  */
 
 import { assert } from "../../../../../core/index.ts";
-import type { FileTree } from "../../../../../scenarios/disk/file-tree.ts";
 import { type Comparison, comparisonOf, decisiveFiles } from "../../../../../scenarios/folder/copy/old-or-new.ts";
 import { type Changes, changedPaths, type Reference } from "../../../../../scenarios/folder/copy/reference.ts";
 import type { Point, Step } from "../../../../../scenarios/folder/run/port.ts";
 import type { Destruction } from "../../../../../scenarios/plan/folder-plan.ts";
 import type { Machine } from "../../../machine/machine.ts";
-import type { NativeCommand } from "../../../native/command.ts";
 import { Publications } from "./publications.ts";
-import type { QuotedFiles } from "./quoted-files.ts";
+import type { RealFiles } from "./real-files.ts";
 import { Recorder } from "./recorder.ts";
-import type { UsedFiles } from "./used-files.ts";
-import { nodeAtPath, placeAt, type Territory, VersionReader } from "./versions.ts";
-
-/** How the real files reach the machine of the commands. */
-export interface CopySource extends Territory {
-  readonly shell: Omit<NativeCommand, "words">;
-  readonly used?: UsedFiles;
-  readonly quoted?: QuotedFiles;
-  /** Precedes the first start of each run. */
-  attachTo?(machine: Machine): void;
-  /** Takes the place of a set-up. */
-  write?(tree: FileTree): void;
-  /** Returns the files before any command. @param tree that of a run after its set-up */
-  originalsOf(tree: FileTree): FileTree;
-}
+import { nodeAtPath, placeAt, VersionReader } from "./versions.ts";
 
 /** A run without faults. */
 export interface Recording extends Reference, Changes {
@@ -37,7 +21,7 @@ export interface Recording extends Reference, Changes {
 
 /** What a run knows about its copy. */
 export interface CopyParts {
-  readonly source: CopySource;
+  readonly source: RealFiles;
   /** Absent: the run is its own reference, or checks take the place of the comparison. */
   readonly reference?: Recording;
   /** As in a `Comparison`. */
@@ -62,7 +46,7 @@ export class GuestCopy {
     this.#parts = parts;
     this.#machine = machine;
     machine.disk.onTruncatingOpen = (file) => this.#publications.noteTruncation(file);
-    parts.source.attachTo?.(machine);
+    parts.source.attachTo(machine);
   }
 
   /** Call it after the set-up. */
@@ -70,7 +54,7 @@ export class GuestCopy {
     const { source, reference, delayNs } = this.#parts;
     const { disk, clock } = this.#machine;
     if (delayNs !== undefined) clock.shift(delayNs);
-    this.#reader = new VersionReader(source, disk, source.originalsOf(disk.tree));
+    this.#reader = new VersionReader(source, disk, source.originals);
     if (reference === undefined) this.#recorder = new Recorder(this.#reader, disk);
   }
 
@@ -95,7 +79,7 @@ export class GuestCopy {
     };
     for (const [name, { exemption }] of comparison.old) {
       const lower = exemption === undefined ? reader.originalOf(name)?.lower : undefined;
-      if (lower !== undefined) source.used?.noteFile(lower);
+      if (lower !== undefined) source.used.noteFile(lower);
     }
     reader.noteLooks(decisiveFiles(comparison));
     return comparison;

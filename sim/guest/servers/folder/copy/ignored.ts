@@ -26,10 +26,6 @@ export function ignoredIn(scope: Scope, names: readonly string[]): string[] {
   return names.filter((name) => known.get(scope.pathOf(name)));
 }
 
-/** Returns absolute paths below the folder. A directory stands for all its files. If git fails, it warns and returns none. */
-export const ignoredBelow = (project: string): Set<string> =>
-  ask(project, ["ls-files", "-z", "--others", "--ignored", "--exclude-standard", "--directory"]);
-
 /** Takes absolute paths, which need not exist. */
 export function ignoredAmong(project: string, paths: readonly string[]): Set<string> {
   const asked = paths.filter((path) => path.startsWith(`${project}/`) && !path.includes("/.git/"));

@@ -12,8 +12,8 @@ import type { LowerEntry } from "../../../../../scenarios/disk/lower-node.ts";
 import type { CopySettings } from "../../../../../scenarios/folder/copy/copy.ts";
 import type { TestFolder } from "../../../../../scenarios/folder/folder.ts";
 import type { PlannedCommands } from "../../../../../scenarios/plan/folder-plan.ts";
-import { newestMachine } from "../../../../../scenarios/plan/machine-version.ts";
 import type { Machine } from "../../../machine/machine.ts";
+import type { NativeCommand } from "../../../native/command.ts";
 import {
   checkoutSeconds,
   type HostEntry,
@@ -24,7 +24,6 @@ import {
 import { emptyDirectory, lowerOfHost, ownMountPoints, textFile } from "../../../native/files/host-root.ts";
 import { giveRoot, remembering } from "../../../native/files/root.ts";
 import { guestUser } from "../../../native/linux/credentials.ts";
-import type { CopySource } from "./guest-copy.ts";
 import { QuotedFiles } from "./quoted-files.ts";
 import { isOutput, Scope } from "./scope.ts";
 import { gitConfig, shellOfRealFiles, systemGitConfig } from "./shell.ts";
@@ -38,27 +37,27 @@ const identityOf = ({ dev, ino }: Pick<Stats, "dev" | "ino">): string => `${dev}
 
 const dayMs = 86_400_000;
 /** All runs of a thread share it, so it asks for each real name once. */
-export class RealFiles implements CopySource {
+export class RealFiles {
   readonly scope: Scope;
-  readonly shell: CopySource["shell"];
+  readonly shell: Omit<NativeCommand, "words">;
   readonly top = { path: "", realPath: "" };
   readonly used: UsedFiles;
   readonly quoted: QuotedFiles;
-  readonly #host = new HostFiles(newestMachine);
+  readonly #host = new HostFiles();
   readonly #userName: string | undefined;
   readonly #directoryMs: number;
   readonly #lower: LowerEntry;
   /** The command owns all files. */
   readonly #ids: { readonly owner: number; readonly group: number };
-  readonly #originals = new FileTree({ kind: "ext4", nowMs: () => 0, nextInode: () => 0 });
+  readonly originals = new FileTree({ kind: "ext4", nowMs: () => 0, nextInode: () => 0 });
   /** Faultline's own output may go to a file of the project, which grows during the search. */
   readonly #outputs = [1, 2].map((descriptor) => identityOf(fstatSync(descriptor)));
   #hardLinks: ReadonlyMap<string, readonly { readonly path: string }[]> | undefined;
 
   /** @param startMs the real time at which the search has begun */
   constructor(folder: TestFolder, copy: CopySettings, startMs: number, planned: Partial<PlannedCommands> = {}) {
-    const { user: userName, wallMs, hasRecentDirectories } = planned;
-    this.#directoryMs = hasRecentDirectories && wallMs !== undefined ? wallMs - dayMs : checkoutSeconds * 1_000;
+    const { user: userName, wallMs } = planned;
+    this.#directoryMs = wallMs !== undefined ? wallMs - dayMs : checkoutSeconds * 1_000;
     this.#userName = userName;
     this.scope = new Scope(copy);
     this.shell = shellOfRealFiles(folder, copy, this.scope, userName);
@@ -69,7 +68,7 @@ export class RealFiles implements CopySource {
     const root = this.#lowerAt("", this.#host.entryAt("/"));
     assert(root !== undefined, "this computer has a root directory");
     this.#lower = root;
-    this.#originals.layOver(root);
+    this.originals.layOver(root);
   }
 
   attachTo(machine: Machine): void {
@@ -77,14 +76,12 @@ export class RealFiles implements CopySource {
     this.used.clear();
     machine.disk.tree.clear();
     machine.disk.testedPaths = included;
-    const host = new HostFiles(machine.version);
+    const host = new HostFiles();
     this.#host.opened.clear();
     this.quoted.hosts = [this.#host, host];
     const user = { name: this.#userName, home, isRoot: this.#ids.owner === 0, folders: tops };
     giveRoot(machine, { lower: this.#lower, host, mountPoints: ownMountPoints, user });
   }
-
-  originalsOf = (): FileTree => this.#originals;
 
   #lowerAt(path: string, entry: HostEntry | undefined): LowerEntry | undefined {
     if (path === systemGitConfig)

@@ -12,7 +12,8 @@ import { hashOf } from "../../../compile/cache.ts";
 import { BuildError } from "../../../compile/go/build-error.ts";
 import { nsPerMs } from "../../../machine/timeline.ts";
 import { keep, kept } from "../../store/kept.ts";
-import type { CopyParts, CopySource, Recording } from "./guest-copy.ts";
+import type { CopyParts, Recording } from "./guest-copy.ts";
+import type { RealFiles } from "./real-files.ts";
 import { searchOf } from "./sources.ts";
 
 /** Makes a run without faults. Undefined: the command has failed, or has left a daemon. */
@@ -26,9 +27,9 @@ export class References {
   readonly #plan: Plan;
   readonly #baseline: Plan;
   readonly #folder: TestFolder;
-  readonly #source: CopySource;
+  readonly #source: RealFiles;
 
-  constructor(plan: Plan, folder: TestFolder, source: CopySource) {
+  constructor(plan: Plan, folder: TestFolder, source: RealFiles) {
     const { destruction: _none, tmp: _joined, ...commands } = commandsIn(plan);
     this.#plan = plan;
     this.#baseline = { ...plan, faults: [], commands: { ...commands, pointFaults: [], largeBudgets: budgetNames } };
@@ -74,12 +75,11 @@ export class References {
   }
 
   #recallOr(which: "same" | "other", record: () => Recording | undefined): Recording | undefined {
-    const { seed, machine, hazards, fileSystem, commands } = this.#baseline;
+    const { seed, hazards, fileSystem, commands } = this.#baseline;
     const key = JSON.stringify([
       which,
       searchOf(this.#folder).id,
       seed,
-      machine,
       hazards,
       fileSystem,
       Object.entries(commands ?? {}).sort(),

@@ -6,10 +6,7 @@ import { randomUUID } from "node:crypto";
 import { getEnvironmentData, setEnvironmentData } from "node:worker_threads";
 import type { CopySettings } from "../../../../../scenarios/folder/copy/copy.ts";
 import type { TestFolder } from "../../../../../scenarios/folder/folder.ts";
-import { machineVersionOf } from "../../../../../scenarios/plan/machine-version.ts";
 import type { Plan } from "../../../../../scenarios/plan/plan.ts";
-import type { CopySource } from "./guest-copy.ts";
-import { copyOfMachine4 } from "./machine-4.ts";
 import { RealFiles } from "./real-files.ts";
 
 interface Search {
@@ -19,7 +16,7 @@ interface Search {
 }
 
 const keyOf = ({ path }: TestFolder): string => `faultline copy ${path}`;
-const sources = new Map<string, CopySource>();
+const sources = new Map<string, RealFiles>();
 
 /** The threads that start later belong to this search. */
 export function beginSearch(folder: TestFolder): Search {
@@ -33,14 +30,12 @@ export const searchOf = (folder: TestFolder): Search =>
   (getEnvironmentData(keyOf(folder)) as Search | undefined) ?? beginSearch(folder);
 
 /** @throws BuildError */
-export function sourceOf(folder: TestFolder, copy: CopySettings, plan: Plan): CopySource {
+export function sourceOf(folder: TestFolder, copy: CopySettings, plan: Plan): RealFiles {
   const { id, startMs } = searchOf(folder);
-  const [version, { wallMs, user, hasRecentDirectories } = {}] = [machineVersionOf(plan), plan.commands];
+  const { wallMs, user } = plan.commands ?? {};
   // The runs of one source share their first state, which has the clock.
-  const key = `${id} ${folder.hash} ${version} ${wallMs} ${user} ${hasRecentDirectories}`;
-  const source =
-    sources.get(key) ??
-    (version < 5 ? copyOfMachine4(folder, copy) : new RealFiles(folder, copy, startMs, plan.commands));
+  const key = `${id} ${folder.hash} ${wallMs} ${user}`;
+  const source = sources.get(key) ?? new RealFiles(folder, copy, startMs, plan.commands);
   sources.set(key, source);
   return source;
 }
