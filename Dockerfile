@@ -24,9 +24,11 @@ COPY --from=build /opt/faultline /opt/faultline
 COPY --from=build /opt/lib /opt/lib
 COPY --from=build /opt/bin /opt/bin
 COPY chaos/member/container-entry.sh /opt/
-ENV PATH=/opt/bin:$PATH
-RUN chmod a+r /opt/container-entry.sh && install -d -m 700 -o 10001 -g 10001 /var/lib/faultline
+ENV PATH=/opt/bin:$PATH FAULTLINE_CACHE=/var/cache/faultline
+RUN chmod a+r /opt/container-entry.sh && install -d -m 700 -o 10001 -g 10001 /var/lib/faultline /var/cache/faultline
 USER 10001:10001
+# Fills the cache of bytecode, so that a new container and its health check start fast.
+RUN faultline-etcd --version && faultline-etcdctl version
 # Without --data-dir, the data is in <name>.etcd below this directory.
 WORKDIR /var/lib/faultline
 VOLUME /var/lib/faultline

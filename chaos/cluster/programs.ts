@@ -3,7 +3,7 @@
  */
 
 import { existsSync } from "node:fs";
-import { delimiter, dirname, join } from "node:path";
+import { delimiter, dirname, join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import { bundledPrograms, isCurrent } from "../../reports/cli/bundles.ts";
 import { isExecutable } from "../../reports/paths.ts";
@@ -43,7 +43,13 @@ export type Environment = { readonly [variable: string]: string | undefined };
 /** What a program needs to start. `ETCD_NAME` would conflict with a member's flags, and `NODE_OPTIONS` is the caller's. */
 export function basicEnvironment(): Environment {
   const { PATH, HOME, TMPDIR, LD_LIBRARY_PATH, ETCD_UNSUPPORTED_ARCH } = process.env;
-  return { PATH, HOME, TMPDIR, LD_LIBRARY_PATH, ETCD_UNSUPPORTED_ARCH, NODE_OPTIONS: loaderOptions() };
+  const { FAULTLINE_CACHE, XDG_CACHE_HOME, NODE_DISABLE_COMPILE_CACHE } = process.env;
+  const cache = {
+    FAULTLINE_CACHE: FAULTLINE_CACHE && resolve(FAULTLINE_CACHE),
+    XDG_CACHE_HOME,
+    NODE_DISABLE_COMPILE_CACHE,
+  };
+  return { PATH, HOME, TMPDIR, LD_LIBRARY_PATH, ETCD_UNSUPPORTED_ARCH, ...cache, NODE_OPTIONS: loaderOptions() };
 }
 
 /** Yarn's Plug'n'Play keeps this package in a zip file, which Node reads only with Yarn's loaders. */

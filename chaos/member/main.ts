@@ -2,6 +2,7 @@
  * Runs one member as a process. Like etcd, it ends by the signal it received, or with a
  * log line that gives the reason.
  */
+import { flushCompileCache } from "node:module";
 import { messageOf, stackOf } from "../../core/text.ts";
 import { exitCodes } from "./exit-codes.ts";
 import type { Environment } from "./flags/flag-sources.ts";
@@ -50,7 +51,7 @@ export async function serve(
   for (const warning of read.warnings) log.warn(warning);
   log.info("Running: ", { args: ["etcd", ...shownArguments(argv)] });
   try {
-    return await endOf(await start({ flags: read.flags, log, environment: process.env, onLoaded: tuneV8 }));
+    return await endOf(await start({ flags: read.flags, log, environment: process.env, onLoaded }));
   } catch (error) {
     if (!(error instanceof StartError || error instanceof BackendError || error instanceof LogError)) {
       return reportSystemError(error, log);
@@ -71,6 +72,12 @@ export async function serve(
     log.fatal(message, { error: cause });
     return error instanceof DivergedError ? exitCodes.refused : exitCodes.failed;
   }
+}
+
+function onLoaded(): void {
+  // Node would write its cache at the exit, but a member ends by a signal.
+  flushCompileCache();
+  tuneV8();
 }
 
 /**

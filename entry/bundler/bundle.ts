@@ -1,10 +1,11 @@
 /*
- * The second step of `npm run build`: joins the compiled modules of each command into one file in `dist/bundles`.
- * `reports/cli/bundles.ts` loads these files. The entry points of the library and the scripts of
- * report pages are bundled there too.
+ * The second step of `npm run build`: joins the compiled modules of each command into one file, which
+ * `reports/cli/bundles.ts` loads. It also bundles the entry points of the library and the scripts of report pages.
+ * `build.ts` names a new folder for them, and then moves it to `dist/bundles`.
  */
 
-import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import assert from "node:assert";
+import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join, relative, sep } from "node:path";
 import { type BuildOptions, build, type Plugin } from "esbuild";
 import {
@@ -15,8 +16,6 @@ import {
   bundlePath,
   bundlesFolder,
   commonJsForm,
-  isCurrent,
-  writeBytecode,
 } from "../../reports/cli/bundles.ts";
 import { scriptFiles } from "../../reports/page/scripts.ts";
 import { bundleForBrowser, packScript } from "../../sim/browser-bundle.ts";
@@ -24,6 +23,7 @@ import { recordingPlugin } from "../../sim/campaign/search/recording-plugin.ts";
 import { copyDeclarations } from "./bundle-types.ts";
 
 const dist = dirname(bundlesFolder);
+const draft = process.argv[2] ?? assert.fail("no folder is named; use npm run build");
 
 /** This ES module is written for bundlers, and is needed synchronously. Its WebAssembly stays in its package. */
 const demanglerBindings = "gecko-profiler-demangle/index_bg.js";
@@ -31,7 +31,7 @@ const demanglerBindings = "gecko-profiler-demangle/index_bg.js";
 /** The modules that the library's users import. */
 const entryPoints = ["index", "sim", "check"];
 /** The files in `entry/` import this folder. The error for a missing import quotes its name. */
-const forwardersFolder = join(bundlesFolder, "missing-if-faultline-was-not-built--install-its-packed-file");
+const forwardersFolder = join(draft, "missing-if-faultline-was-not-built--install-its-packed-file");
 
 /** Names stay, so that the stacks in logs and errors can be read. */
 const commonOptions = {
@@ -59,11 +59,9 @@ interface Rules {
   readonly folder: string;
   /** The packages inside the bundle. All others are loaded from `node_modules`. */
   readonly packages?: RegExp;
-  /** The function that imports jose. That package has only ES modules, which `require` refuses in Node 22 before 22.12. */
-  readonly importer?: string;
 }
 
-const projectRules = ({ folder, packages, importer = "import" }: Rules): Plugin => ({
+const projectRules = ({ folder, packages }: Rules): Plugin => ({
   name: "project-rules",
   setup({ onLoad, onResolve }) {
     onResolve({ filter: /^[^./]/ }, ({ path, importer: user }) =>
@@ -77,7 +75,6 @@ const projectRules = ({ folder, packages, importer = "import" }: Rules): Plugin 
       const contents = readFileSync(path, "utf8")
         // esbuild finds the packages that are loaded on demand only in this form.
         .replaceAll('createRequire(import.meta.url)("', 'require("')
-        .replaceAll('import("jose")', `${importer}("jose")`)
         .replaceAll("import.meta.url", `process.getBuiltinModule("node:url").pathToFileURL(${atRunTime(path)}).href`)
         .replaceAll("import.meta.dirname", atRunTime(dirname(path)));
       return { contents };
@@ -96,7 +93,7 @@ async function writeLibrary(): Promise<readonly string[]> {
     entryPoints: [...entryPoints.map((name) => [name, name] as const), ...Object.entries(bundledPrograms)].map(
       ([out, module]) => ({ in: join(dist, `${module}.js`), out }),
     ),
-    outdir: bundlesFolder,
+    outdir: draft,
     format: "esm",
     splitting: true,
     banner: { js: 'const require = process.getBuiltinModule("node:module").createRequire(import.meta.url);' },
@@ -114,7 +111,7 @@ async function writeLibrary(): Promise<readonly string[]> {
  */
 async function writeCommonJsLibrary(): Promise<readonly string[]> {
   const contents = entryPoints.map((name) => `exports.${name} = () => require("./${name}.js");`).join("\n");
-  const outfile = join(bundlesFolder, "library.cjs");
+  const outfile = join(draft, "library.cjs");
   const { metafile } = await build({
     ...commonJsOptions,
     stdin: { contents, resolveDir: dist },
@@ -138,13 +135,12 @@ async function writeBundle(name: string, module: string): Promise<readonly strin
     ...commonJsOptions,
     ...bundleForm,
     entryPoints: [join(dist, module)],
-    outfile: bundlePath(name),
+    outfile: bundlePath(name, draft),
     plugins: [
       ...(module.startsWith("sim/") || name === "real" ? [recordingPlugin] : []),
-      projectRules({ folder: "__dirname", packages: bundledPackages, importer: "importPackage" }),
+      projectRules({ folder: "__dirname", packages: bundledPackages }),
     ],
   });
-  writeBytecode(name);
   return Object.keys(metafile.inputs);
 }
 
@@ -166,17 +162,14 @@ async function writePageScripts(): Promise<void> {
     const { script, files } = await bundleForBrowser(join(dist, module));
     return `/*\n${licencesOf(files)}\n*/\n${script}`;
   };
-  writeFileSync(join(bundlesFolder, scriptFiles.page), await scriptOf("reports/page/browser/main.js"));
-  writeFileSync(join(bundlesFolder, scriptFiles.simulator), packScript(await scriptOf("sim/browser-worker.js")));
+  writeFileSync(join(draft, scriptFiles.page), await scriptOf("reports/page/browser/main.js"));
+  writeFileSync(join(draft, scriptFiles.simulator), packScript(await scriptOf("sim/browser-worker.js")));
 }
 
-if (!Object.keys(bundledModules).every(isCurrent)) {
-  rmSync(bundlesFolder, { recursive: true, force: true });
-  mkdirSync(bundlesFolder);
-  await writePageScripts();
-  const library = [...(await writeLibrary()), ...(await writeCommonJsLibrary())];
-  writeForwarders();
-  const files = await Promise.all(Object.entries(bundledModules).map(([name, module]) => writeBundle(name, module)));
-  await copyDeclarations(entryPoints, { from: dist, to: join(bundlesFolder, "types") });
-  writeFileSync(join(bundlesFolder, "LICENSES.txt"), licencesOf([...library, ...files.flat()]));
-}
+mkdirSync(draft);
+await writePageScripts();
+const library = [...(await writeLibrary()), ...(await writeCommonJsLibrary())];
+writeForwarders();
+const files = await Promise.all(Object.entries(bundledModules).map(([name, module]) => writeBundle(name, module)));
+await copyDeclarations(entryPoints, { from: dist, to: join(draft, "types") });
+writeFileSync(join(draft, "LICENSES.txt"), licencesOf([...library, ...files.flat()]));

@@ -2,12 +2,13 @@
  * Loads a command from its bundle: one file instead of hundreds of modules, which makes it start several times faster.
  * `entry/bundler` writes the bundles. Without a current bundle, the same code is loaded from its modules.
  */
+import { cacheBytecode } from "../cache-folder.ts";
 
 // An `import` of these would also load their optional parts, which takes some milliseconds.
-const { existsSync, readdirSync, readFileSync, statSync, writeFileSync } = process.getBuiltinModule("node:fs");
-const { createRequire } = process.getBuiltinModule("node:module");
+const { existsSync, readdirSync, statSync } = process.getBuiltinModule("node:fs");
+const { createRequire, flushCompileCache, getCompileCacheDir } = process.getBuiltinModule("node:module");
 const { join } = process.getBuiltinModule("node:path");
-const { Script } = process.getBuiltinModule("node:vm");
+const { isMainThread } = process.getBuiltinModule("node:worker_threads");
 
 /** The module that each bundle stands for, from `dist`. */
 export const bundledModules = {
@@ -36,13 +37,11 @@ const dist = join(import.meta.dirname, "../..");
 export const commandFile = join(dist, "faultline.js");
 export const bundlesFolder = join(dist, "bundles");
 export const bundlePath = (name: string, folder = bundlesFolder): string => join(folder, `${name}.cjs`);
-/** V8's bytecode of the bundle. It fits only the Node that wrote it, so it is not part of the package. */
-export const bytecodePath = (name: string, folder = bundlesFolder): string =>
-  join(folder, `${name}.${process.version}.bytecode`);
 
 /** @param importModule imports the module that the bundle stands for */
 export async function loadBundled<Module>(name: BundleName, importModule: () => Promise<Module>): Promise<Module> {
-  return isCurrent(name) ? runBundle<Module>(name) : importModule();
+  cacheBytecode();
+  return isCurrent(name) ? compileBundle<Module>(name)() : importModule();
 }
 
 /** False if the bundle is missing, or if the compiler has run in this checkout after the bundle was written. */
@@ -67,33 +66,34 @@ export const ownBuildFiles = (): readonly string[] => [bundlePath("sim"), ...com
  */
 export const bundledPackages = /^(?:@bufbuild\/protobuf|commander|pino|@prometheus-io\/client)(?:\/|$)/;
 
-/** The options of esbuild for CommonJS that node:vm runs, as Jest also does. Such code cannot use `import()`. */
+/** The options of esbuild for CommonJS. Jest runs it in node:vm, where it cannot use `import()`. */
 export const commonJsForm = {
   format: "cjs",
   supported: { "dynamic-import": false },
 } as const;
 
-/** The options of esbuild that make a bundle one function, which returns its exports. */
+/** The options of esbuild that make a bundle export one function, which runs its code and returns its exports. */
 export const bundleForm = {
   ...commonJsForm,
-  banner: { js: '(function (module, require, __dirname, importPackage) { "use strict";' },
-  footer: { js: "return module.exports; })" },
+  banner: { js: 'module.exports = function () { "use strict"; const module = {};' },
+  footer: { js: "return module.exports; };" },
 };
 
-/** Compiles every function. V8 accepts bytecode only under the flags that it was stored with, so they are reset first. */
-export function writeBytecode(name: string, folder = bundlesFolder): void {
+/**
+ * Node caches a file before its code runs, when V8 has compiled almost none of its functions. With all of them in the
+ * cache, a member or a short simulation needs a sixth less CPU time. V8's flags are those of the whole process, so only
+ * the main thread changes them.
+ */
+export function compileBundle<Module>(name: string, folder = bundlesFolder): () => Module {
   const { setFlagsFromString } = process.getBuiltinModule("node:v8");
-  const filename = bundlePath(name, folder);
-  setFlagsFromString("--no-lazy");
-  const script = new Script(readFileSync(filename, "utf8"), { filename });
-  setFlagsFromString("--lazy");
-  writeFileSync(bytecodePath(name, folder), script.createCachedData());
-}
-
-/** Replaces `require`, which cannot use stored bytecode in Node 20. */
-export function runBundle<Module>(name: string, folder = bundlesFolder): Module {
-  const [filename, bytecode] = [bundlePath(name, folder), bytecodePath(name, folder)];
-  const cachedData = existsSync(bytecode) ? readFileSync(bytecode) : undefined;
-  const script = new Script(readFileSync(filename, "utf8"), { filename, cachedData });
-  return script.runInThisContext()({}, createRequire(filename), folder, (specifier: string) => import(specifier));
+  const load = createRequire(import.meta.url);
+  const isEager = isMainThread && getCompileCacheDir() !== undefined;
+  if (isEager) setFlagsFromString("--no-lazy");
+  try {
+    return load(bundlePath(name, folder));
+  } finally {
+    if (isEager) setFlagsFromString("--lazy");
+    // Node would write the cache at the exit, which a signal prevents.
+    flushCompileCache();
+  }
 }

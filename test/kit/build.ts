@@ -21,10 +21,7 @@ export default function setup(): void {
   const certificates = process.env["NODE_EXTRA_CA_CERTS"];
   if (certificates !== undefined) process.env["FAULTLINE_EXTRA_CA_CERTS"] = certificates;
   delete process.env["NODE_EXTRA_CA_CERTS"];
-  for (const step of [["node_modules/typescript/bin/tsc", "-b"], ["dist/entry/bundler/bundle.js"]]) {
-    const { status, stdout, stderr } = spawnSync(process.execPath, step, { cwd: root, encoding: "utf8" });
-    if (status !== 0)
-      throw new Error(`the sources do not compile:
-${stdout}${stderr}`);
-  }
+  const build = ["entry/bundler/build.ts"];
+  const { status, stdout, stderr } = spawnSync(process.execPath, build, { cwd: root, encoding: "utf8" });
+  if (status !== 0) throw new Error(`the sources do not compile:\n${stdout}${stderr}`);
 }

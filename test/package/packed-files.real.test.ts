@@ -2,9 +2,10 @@
  * The package ships bundles instead of its modules. These tests copy the files that it ships beside its dependencies
  * alone, and run them there. install.long.test.ts does the same with a real install.
  */
-import { execFile, execFileSync } from "node:child_process";
+import { execFile, execFileSync, spawn } from "node:child_process";
 import {
   chmodSync,
+  chownSync,
   cpSync,
   mkdirSync,
   mkdtempSync,
@@ -16,8 +17,9 @@ import {
 } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join, relative, sep } from "node:path";
+import { createInterface } from "node:readline";
 import { promisify } from "node:util";
-import { afterAll, expect, test } from "vitest";
+import { afterAll, expect, onTestFinished, test } from "vitest";
 import { temporaryFolder } from "../kit/temporary-folder.ts";
 import { whyNotNative } from "../sim/native/native.ts";
 import { root } from "../tidy/sources.ts";
@@ -33,8 +35,7 @@ const expanded = (pattern: string): string[] =>
     ?.split(",")
     .map((part) => pattern.replace(/\{.*\}/, part)) ?? [pattern];
 const listed: string[] = manifest.files.flatMap(expanded);
-const filter = (path: string): boolean =>
-  !path.endsWith(".bytecode") && !listed.includes(`!${relative(root, path).replaceAll(sep, "/")}`);
+const filter = (path: string): boolean => !listed.includes(`!${relative(root, path).replaceAll(sep, "/")}`);
 for (const path of [...listed.filter((each) => /^(?:dist|entry|sim\/examples)\b/.test(each)), "package.json"]) {
   cpSync(join(root, path), join(installed, path), { recursive: true, filter });
 }
@@ -43,7 +44,8 @@ for (const name of Object.keys(manifest.dependencies)) {
   symlinkSync(join(root, "node_modules", name), join(project, "node_modules", name));
 }
 
-const node = (...args: string[]) => promisify(execFile)(process.execPath, args, { cwd: project });
+const env = { ...process.env, FAULTLINE_CACHE: join(project, "cache") };
+const node = (...args: string[]) => promisify(execFile)(process.execPath, args, { cwd: project, env });
 const program = (name: string, ...args: string[]) => node(join(installed, manifest.bin[name]), ...args);
 
 test.each([
@@ -51,7 +53,6 @@ test.each([
   "faultline-etcd --version",
   "faultline-etcdctl version",
   "faultline-etcdutl version",
-  "faultline sim steady --seeds 2 --jobs 2 --out out",
   "faultline list faults",
   "faultline init crash-test",
   "faultline init kv.ts",
@@ -65,15 +66,70 @@ test.each([
   expect(stdout + stderr).toMatch(/\w/);
 });
 
-test("the library starts a cluster with TLS and proxies, and a member in its own process", async () => {
+/** With these options, Node tells for each module whether it has used the cache. */
+const tracing = (cache: string) => ({
+  cwd: project,
+  env: { ...env, FAULTLINE_CACHE: cache, NODE_DEBUG_NATIVE: "COMPILE_CACHE" },
+  maxBuffer: 1e8,
+});
+
+/** Runs a command, and returns what became of the bytecode at each load of a bundle. */
+async function bytecodeOf(cache: string, ...args: string[]): Promise<readonly string[]> {
+  const words = [join(installed, manifest.bin.faultline), ...args];
+  const { stderr } = await promisify(execFile)(process.execPath, words, tracing(cache));
+  return stderr.match(/(?<=bundles\/\w+\.cjs was )[\w ]+/g) ?? [];
+}
+
+test("the second start of a campaign has bytecode, also in its threads", async () => {
+  const cache = temporaryFolder();
+  const run = () => bytecodeOf(cache, "sim", "steady", "--seeds", "2", "--jobs", "2", "--out", "out");
+  expect(await run()).toContain("not initialized");
+  // The campaign can end before its second thread has started.
+  expect((await run()).join()).toMatch(/^accepted(?:,accepted){1,2}$/);
+});
+
+test("a member that is killed leaves the bytecode of its bundle and its packages", async () => {
+  const cache = temporaryFolder();
+  const urls = ["--listen-client-urls", "--advertise-client-urls", "--listen-peer-urls"];
+  const flags = [...urls.map((flag) => `${flag}=http://127.0.0.1:0`), `--data-dir=${temporaryFolder()}`];
+  const member = spawn(process.execPath, [join(installed, manifest.bin["faultline-etcd"]), ...flags], tracing(cache));
+  onTestFinished(() => void member.kill("SIGKILL"));
+  let log = "";
+  for await (const line of createInterface({ input: member.stderr })) {
+    log += `${line}\n`;
+    if (line.includes("ready to serve")) member.kill("SIGKILL");
+  }
+  expect(log).toContain("ready to serve");
+  expect(log).toMatch(/writing cache for \S+ .*bundles\/etcd\.cjs/);
+  expect(log).toMatch(/writing cache for \S+ .*lmdb/);
+});
+
+test("a command runs without a cache that it cannot create, or that others can write", async () => {
+  const cache = temporaryFolder({ file: "" });
+  expect(await bytecodeOf(join(cache, "file"), "etcdctl", "version")).toEqual([]);
+  expect(await bytecodeOf(cache, "etcdctl", "version")).toEqual(["not initialized"]);
+  chmodSync(join(cache, "node-compile-cache"), 0o777);
+  expect(await bytecodeOf(cache, "etcdctl", "version")).toEqual([]);
+});
+
+test("a command leaves the cache of another user alone", async ({ skip }) => {
+  skip(process.geteuid?.() !== 0, "only root can give a folder to another user");
+  const home = temporaryFolder();
+  chownSync(home, 65_534, 65_534);
+  expect(await bytecodeOf(join(home, ".cache/faultline"), "etcdctl", "version")).toEqual([]);
+  expect(readdirSync(home)).toEqual([]);
+});
+
+test("the library starts a cluster with TLS and proxies, and a member in its own process, which gets no cache", async () => {
   const script = `
+    import { getCompileCacheDir } from "node:module";
     import { startCluster, startMember } from "faultline";
     const cluster = await startCluster({ members: 2, tls: true });
     await cluster.close();
     await (await startMember()).close();
-    console.log("started");`;
+    console.log("started", getCompileCacheDir());`;
   writeFileSync(join(project, "start.mjs"), script);
-  expect((await node("start.mjs")).stdout).toBe("started\n");
+  expect((await node("start.mjs")).stdout).toBe("started undefined\n");
 });
 
 test("the simulator decodes machine code and demangles symbols", async ({ skip }) => {

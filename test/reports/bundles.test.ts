@@ -8,15 +8,15 @@ test("a command starts from its bundle, unless that is missing or older than the
   const folder = mkdtempSync(join(tmpdir(), "faultline-bundles-"));
   onTestFinished(() => rmSync(folder, { recursive: true }));
   const loader = "dist/reports/cli/bundles.js";
-  for (const file of [loader, "package.json"]) cpSync(join(root, file), join(folder, file));
+  for (const file of [loader, "dist/reports/cache-folder.js", "package.json"])
+    cpSync(join(root, file), join(folder, file));
   const copy: typeof import("../../reports/cli/bundles.ts") = await import(join(folder, loader));
   const load = () => copy.loadBundled("sim", async () => "modules");
   expect(await load()).toBe("modules");
 
   mkdirSync(copy.bundlesFolder);
-  writeFileSync(copy.bundlePath("sim"), '() => "bundle"');
+  writeFileSync(copy.bundlePath("sim"), 'module.exports = () => "bundle";');
   utimesSync(copy.bundlePath("sim"), 1, 1);
-  writeFileSync(copy.bytecodePath("sim"), "bytecode of another program");
   expect(await load()).toBe("bundle");
 
   mkdirSync(join(folder, ".tsbuild"));

@@ -13,9 +13,9 @@ import {
   statSync,
   utimesSync,
 } from "node:fs";
-import { homedir } from "node:os";
-import { dirname, join, resolve } from "node:path";
+import { dirname, join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
+import { cacheFolder } from "../../../reports/cache-folder.ts";
 import { unlessFailsWith } from "../../../reports/paths.ts";
 import { BuildError, RemovedFromCache } from "./go/build-error.ts";
 
@@ -45,10 +45,7 @@ const touchEveryMs = 1_000;
 const abandonedAfterMs = 15_000;
 const seriesBuildsMax = 4;
 
-export function cacheFolder(): string {
-  const { FAULTLINE_CACHE, XDG_CACHE_HOME } = process.env;
-  return resolve(FAULTLINE_CACHE || join(XDG_CACHE_HOME || join(homedir(), ".cache"), "faultline"));
-}
+export { cacheFolder };
 
 export const hashOf = (bytes: Uint8Array | string): string =>
   createHash("sha256").update(bytes).digest("hex").slice(0, 16);

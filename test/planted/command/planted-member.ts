@@ -6,19 +6,17 @@ import { writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { build, type Plugin } from "esbuild";
-import { bundledPackages, bundleForm, bundlePath, writeBytecode } from "../../../reports/cli/bundles.ts";
+import { bundledPackages, bundleForm, bundlePath } from "../../../reports/cli/bundles.ts";
 import { commonOptions, plantingPlugin } from "./bundle.ts";
 import { checkout, type PlantedBug } from "./planted-bugs.ts";
 import { PlantedCopy } from "./planted-copy.ts";
 
-/** Like the real member, it loads most packages from `node_modules`. Not every Node can `require` jose. */
+/** Like the real member, it loads most packages from `node_modules`. */
 const otherPackages: Plugin = {
   name: "other-packages",
   setup: ({ onResolve }) =>
     onResolve({ filter: /^[^./]/ }, ({ path, importer }) =>
-      bundledPackages.test(path) || path === "jose" || importer.includes("node_modules")
-        ? undefined
-        : { external: true },
+      bundledPackages.test(path) || importer.includes("node_modules") ? undefined : { external: true },
     ),
 };
 
@@ -46,11 +44,12 @@ async function bundleMember(program: string, bug: PlantedBug): Promise<void> {
     define: { "import.meta": "bundleMeta" },
     plugins: [otherPackages, plantingPlugin(bug)],
   });
-  writeBytecode("etcd", folder);
   const loader = JSON.stringify(pathToFileURL(join(checkout, "dist/reports/cli/bundles.js")));
   const lines = [
-    `import { runBundle } from ${loader};`,
-    `export const { run } = runBundle("etcd", ${JSON.stringify(folder)});`,
+    'import { enableCompileCache } from "node:module";',
+    `import { compileBundle } from ${loader};`,
+    "enableCompileCache(import.meta.dirname);",
+    `export const { run } = compileBundle("etcd", import.meta.dirname)();`,
   ];
   writeFileSync(program, lines.join("\n"));
 }

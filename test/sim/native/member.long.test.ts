@@ -7,6 +7,9 @@ import { cpSync, readFileSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { expect, test } from "vitest";
+import { bundlePath } from "../../../reports/cli/bundles.ts";
+import { runBriefly } from "../../../sim/guest/servers/etcd/launch/native.ts";
+import { installMember, memberCommandOf } from "../../../sim/guest/servers/etcd/launch/own-member.ts";
 import { temporaryFolder } from "../../kit/temporary-folder.ts";
 import { root } from "../../tidy/sources.ts";
 import { whyNotNative } from "./native.ts";
@@ -21,10 +24,9 @@ export default scenario({
   settleMs: 100,
 });`;
 
-/** Like the package, the copy has no bytecode. */
 function copyOfPackage(): string {
   const copy = join(temporaryFolder(), "another folder");
-  const filter = (path: string): boolean => !/(?:\.bytecode|\.map|\.d\.ts)$/.test(path);
+  const filter = (path: string): boolean => !/(?:\.map|\.d\.ts)$/.test(path);
   for (const name of ["dist", "package.json"]) cpSync(join(root, name), join(copy, name), { recursive: true, filter });
   symlinkSync(join(root, "node_modules"), join(copy, "node_modules"));
   return copy;
@@ -54,4 +56,13 @@ test("a run of the member with faults has one digest in the checkout and in a co
   expect(first.untested).not.toContainEqual(expect.objectContaining({ kind: "fault" }));
   expect(first.builds[0].native.files).toContainEqual({ name: "etcd.cjs", hash: first.builds[0].hash });
   expect(second).toEqual(first);
+});
+
+test("the simulated member starts from its bytecode, and writes no cache", ({ skip }) => {
+  skip(whyNotNative() !== undefined, whyNotNative());
+  const command = memberCommandOf(installMember(readFileSync(bundlePath("etcd"), "utf8")));
+  const variables = new Map([...(command.variables ?? []), ["NODE_DEBUG_NATIVE", "COMPILE_CACHE"]]);
+  const log = runBriefly({ ...command, variables }, ["--version"]).lines.join("\n");
+  expect(log).toContain("etcd.cjs was accepted");
+  expect(log).not.toContain("Creating temporary file");
 });

@@ -3,24 +3,28 @@
  * the files that it needs. So a checkout and an installed package give the same run, wherever they lie.
  */
 
-import { existsSync, readFileSync, realpathSync } from "node:fs";
-import { basename, join } from "node:path";
+import { existsSync, realpathSync } from "node:fs";
+import { join } from "node:path";
 import { assert } from "../../../../../core/index.ts";
 import { hashOf } from "../../../compile/cache.ts";
 import { BuildError, RemovedFromCache } from "../../../compile/go/build-error.ts";
 import { machineWithData } from "../../../native/alone.ts";
 import type { NativeCommand } from "../../../native/command.ts";
 import { NativeGuest, type Start } from "../../../native/guest.ts";
-import { keepFile, keptPathOf } from "../../store/kept.ts";
+import { processor } from "../../../native/processor/current.ts";
+import { keep, keepFile, kept, keptPathOf } from "../../store/kept.ts";
 import { runBriefly, withFlags } from "./native.ts";
 import { packageTree } from "./package-tree.ts";
 
 const root = "/faultline-member";
-const shownBundles = `${root}/dist/bundles`;
 const dist = join(import.meta.dirname, "../../../../..");
-/** The loader looks for these two files. */
-const shownBundle = `${shownBundles}/etcd.cjs`;
-const shownBytecode = `${shownBundles}/etcd.${process.version}.bytecode`;
+const shownBundle = `${root}/dist/bundles/etcd.cjs`;
+/** Node's compile cache. It has only the bundle, and no guest adds to it, so that each start is the same. */
+const shownCache = `${root}/cache`;
+const cacheVariables = new Map([
+  ["NODE_COMPILE_CACHE", shownCache],
+  ["NODE_COMPILE_CACHE_READONLY", "1"],
+]);
 
 const [mainFile, loaderFile] = ["chaos/etcd-command.js", "reports/cli/bundles.js"];
 const toolFile = "chaos/ctl/etcdutl-command.js";
@@ -30,8 +34,10 @@ const distFiles = [
   loaderFile,
   "chaos/member/ports/file-descriptors.js",
   "core/text.js",
+  "reports/cache-folder.js",
   "reports/exit-code.js",
   "reports/native-library.js",
+  "reports/signals.js",
 ];
 /** The packages that the member and `etcdutl` load from `node_modules`. */
 const outsidePackages = ["lmdb", "koffi", "@node-rs/bcrypt", "@grpc/grpc-js", "jose", "selfsigned", "ws", "yaml", "zx"];
@@ -41,7 +47,7 @@ const manifestName = "member-package.json";
 const keptNamesOf = (hash: string) => ({
   manifest: manifestName,
   bundle: `member-${hash}.cjs`,
-  bytecode: `member-${hash}-${hashOf(JSON.stringify([process.execPath, process.versions]))}.bytecode`,
+  bytecode: `member-${hash}-${hashOf(JSON.stringify([process.execPath, process.versions, processor.names.text]))}.cache`,
 });
 
 /** Puts a bundle of the member into the cache, and returns its hash. @throws BuildError */
@@ -51,15 +57,23 @@ export function installMember(code: string): string {
   // Each use writes the files again, so that they cannot expire during a search.
   keepFile(manifest, JSON.stringify({ type: "module" }));
   keepFile(bundle, code);
-  keepFile(bytecode, existsSync(keptPathOf(bytecode)) ? readFileSync(keptPathOf(bytecode)) : bytecodeOf(hash));
+  const compiled = keep(bytecode, kept<Bytecode>(bytecode) ?? bytecodeOf(hash));
+  keepFile(bytecode, compiled.bytes);
   return hash;
 }
 
 /** The command that starts the installed member with this hash. @throws BuildError if the cache has lost it */
-export const memberCommandOf = (hash: string): NativeCommand => ({
-  words: [process.execPath, `${root}/dist/${mainFile}`],
-  shown: new Map([...sourcesOf(hash), [shownBytecode, existingPathOf(keptNamesOf(hash).bytecode)], ...shownPackages()]),
-});
+export function memberCommandOf(hash: string): NativeCommand {
+  const { bytecode } = keptNamesOf(hash);
+  const sources = sourcesOf(hash);
+  const compiled = kept<Bytecode>(bytecode);
+  if (compiled === undefined) throw new RemovedFromCache(`${keptPathOf(bytecode)} was removed`);
+  return {
+    words: [process.execPath, `${root}/dist/${mainFile}`],
+    variables: cacheVariables,
+    shown: new Map([...sources, [compiled.path, existingPathOf(bytecode)], ...shownPackages()]),
+  };
+}
 
 /** Starts the `etcdutl` of this installation, as a drill does for any build of the member. */
 export function startTool(words: readonly string[], start: Start): NativeGuest {
@@ -68,7 +82,7 @@ export function startTool(words: readonly string[], start: Start): NativeGuest {
     ...[...distFiles, toolFile, "bundles/etcdutl.cjs"].map(shownOfDist),
     ...shownPackages(),
   ]);
-  const tool = { words: [process.execPath, `${root}/dist/${toolFile}`], shown };
+  const tool = { words: [process.execPath, `${root}/dist/${toolFile}`], variables: cacheVariables, shown };
   return new NativeGuest({ ...start, commands: [withFlags(tool, words)] });
 }
 
@@ -99,17 +113,26 @@ function shownPackages(): readonly Shown[] {
   return packages;
 }
 
+/** A file of Node's compile cache, and its path in the guest. */
+interface Bytecode {
+  readonly path: string;
+  readonly bytes: Uint8Array;
+}
+
 /** A guest compiles the bundle, because it then gets the same bytes each time. @throws BuildError */
-function bytecodeOf(hash: string): Uint8Array {
+function bytecodeOf(hash: string): Bytecode {
   const machine = machineWithData();
   const { tree } = machine.disk;
   let directory = tree.root;
-  for (const name of shownBundles.split("/").slice(1)) {
+  for (const name of shownCache.split("/").slice(1)) {
     const child = tree.newDirectory(0o700);
     tree.add({ directory, name }, child);
     directory = child;
   }
-  const script = 'import(process.argv[1]).then(({ writeBytecode }) => writeBytecode("etcd"))';
+  const script = `import(process.argv[1]).then(({ compileBundle }) => {
+    require("node:module").enableCompileCache("${shownCache}");
+    compileBundle("etcd");
+  })`;
   const { exitCode, lines } = runBriefly(
     { words: [process.execPath], shown: new Map(sourcesOf(hash)) },
     ["-e", script, `${root}/dist/${loaderFile}`],
@@ -117,7 +140,9 @@ function bytecodeOf(hash: string): Uint8Array {
   );
   if (exitCode !== 0)
     throw new BuildError(["Node cannot compile the bundle of the member; build it again", ...lines].join("\n"));
-  const file = directory.entries.get(basename(shownBytecode));
-  assert(file?.type === "file", "the loader writes the bytecode beside the bundle");
-  return file.content.read(0, file.content.size);
+  const [folderName, folder] = [...directory.entries][0] ?? [];
+  assert(folder?.type === "directory", "Node makes a folder for its version");
+  const [fileName, file] = [...folder.entries][0] ?? [];
+  assert(file?.type === "file" && folder.entries.size === 1, "Node caches the bundle alone");
+  return { path: `${shownCache}/${folderName}/${fileName}`, bytes: file.content.read(0, file.content.size) };
 }
