@@ -38,6 +38,8 @@ export interface NodeModule {
   readonly sourceMap?: string;
   /** Node would run its imports, and no build turns them into `require`. */
   readonly isOfNode?: true;
+  /** Its build lets it import JSON without an attribute. */
+  readonly isLenient?: boolean;
   /** It has an `await` at its top level. */
   readonly awaits?: true;
   /** Its statements that import, in their order. `names` must exist there. */
@@ -45,6 +47,7 @@ export interface NodeModule {
     readonly specifier: string;
     readonly names?: readonly string[];
     readonly isReexported?: boolean;
+    readonly attributes?: Readonly<Record<string, string>>;
   }[];
   /** Its calls of `require` and `import` with a plain name, such as "require ./file.js". */
   readonly requests?: readonly string[];
@@ -64,6 +67,9 @@ export const withoutMetadata = (path: string, tsconfig: string): string =>
 /** The function that stands for `import` in a call. It is also a global, for `eval` and `Function`.
  * Its equal length keeps the source map right. */
 export const importName = "$load$";
+
+/** The options for TypeScript without a tsconfig.json. As under Node, only `import type` does not run its module. */
+export const withoutTsconfig = { importsNotUsedAsValues: "preserve" } as const;
 
 /** Packages hide an import from compilers with `new Function("name", "return import(name)")`, or with `eval`. */
 export const importInText = /(\b(?:Function|eval\)?)\(\s*(?:["'`][\w$, ]*["'`],\s*)*["'`][^"'`\n]*?)\bimport(?=\()/g;

@@ -131,4 +131,4 @@ class ModuleGraph {
 
 const isConverted = ({ format, isOfNode }: NodeModule): boolean => format === "commonjs" && !isOfNode;
 
-const isSource = (target: string): boolean => !isBuiltin(target) && !target.endsWith(".node");
+const isSource = (target: string): boolean => !isBuiltin(target) && !/\.(?:node|wasm)$/.test(target);

@@ -1,11 +1,8 @@
 /*
  * One request to the pool of Node's `fetch`, without the streams and objects of the Fetch standard. It records what the
  * pool reports, so that Node's `fetch` can still take the request over.
- *
- * The pool reports to a handler. undici 8 has renamed its methods, and passes them a controller.
  */
 
-import process from "node:process";
 import type { Dispatcher } from "./fetch.ts";
 
 /** The options of undici's `dispatch`. */
@@ -29,8 +26,6 @@ interface Controller {
   abort(reason: unknown): void;
 }
 
-const hasControllers = Number.parseInt(process.versions["undici"] ?? "", 10) >= 8;
-
 /** Its fields are those of the moment. It updates them until it is handed over. */
 export class Exchange {
   head: ResponseHead | undefined;
@@ -48,7 +43,7 @@ export class Exchange {
   constructor(pool: Dispatcher, request: PoolRequest, onSettled: () => void) {
     this.#pool = pool;
     this.#onSettled = onSettled;
-    dispatch(pool, request, hasControllers ? this.#handler() : this.#olderHandler());
+    dispatch(pool, request, this.#handler());
   }
 
   /** Closes the connection. A request that still waits for one is not sent. */
@@ -76,48 +71,23 @@ export class Exchange {
     return {
       onRequestStart: (controller: Controller, context: unknown) => {
         this.#start((reason) => controller.abort(reason));
-        return this.#report("onRequestStart", [controller, context]);
+        this.#report("onRequestStart", [controller, context]);
       },
       onResponseStart: (controller: Controller, status: number, headers: unknown, statusText: string) => {
         this.#begin({ status, statusText, rawHeaders: controller.rawHeaders });
-        return this.#report("onResponseStart", [controller, status, headers, statusText]);
+        this.#report("onResponseStart", [controller, status, headers, statusText]);
       },
       onResponseData: (controller: Controller, chunk: Buffer) => {
         this.#add(chunk);
-        return this.#report("onResponseData", [controller, chunk]);
+        this.#report("onResponseData", [controller, chunk]);
       },
       onResponseEnd: (controller: Controller, trailers: unknown) => {
         this.isComplete = true;
-        return this.#report("onResponseEnd", [controller, trailers]);
+        this.#report("onResponseEnd", [controller, trailers]);
       },
       onResponseError: (controller: Controller, cause: unknown) => {
         this.#fail(cause);
-        return this.#report("onResponseError", [controller, cause]);
-      },
-    };
-  }
-
-  #olderHandler(): object {
-    return {
-      onConnect: (abort: (reason: unknown) => void) => {
-        this.#start(abort);
-        return this.#report("onConnect", [abort]);
-      },
-      onHeaders: (status: number, rawHeaders: readonly Buffer[], resume: unknown, statusText: string) => {
-        this.#begin({ status, statusText, rawHeaders });
-        return this.#report("onHeaders", [status, rawHeaders, resume, statusText]);
-      },
-      onData: (chunk: Buffer) => {
-        this.#add(chunk);
-        return this.#report("onData", [chunk]);
-      },
-      onComplete: (trailers: unknown) => {
-        this.isComplete = true;
-        return this.#report("onComplete", [trailers]);
-      },
-      onError: (cause: unknown) => {
-        this.#fail(cause);
-        return this.#report("onError", [cause]);
+        this.#report("onResponseError", [controller, cause]);
       },
     };
   }
@@ -142,11 +112,9 @@ export class Exchange {
     this.#onSettled();
   }
 
-  /** The result `false` of an older handler pauses the connection. */
-  #report(method: string, values: unknown[]): unknown {
-    if (this.#successor !== undefined) return call(this.#successor, method, values);
-    this.#reports.push([method, values]);
-    return true;
+  #report(method: string, values: unknown[]): void {
+    if (this.#successor === undefined) this.#reports.push([method, values]);
+    else call(this.#successor, method, values);
   }
 }
 

@@ -79,8 +79,8 @@ export function untilParserIsCompiled(): Promise<unknown> {
 }
 
 /**
- * Makes the pool add the header sec-fetch-mode to each request of Node's `fetch` that lacks it. Node 26 sends that header
- * only to loopback addresses. Shorter requests would change each run that an earlier release of Node has recorded.
+ * Makes the pool add the header sec-fetch-mode to each request of Node's `fetch` that lacks it. Node sends that header
+ * only to loopback addresses, but the client's cheap calls always do, and both kinds must send the same bytes.
  */
 export function withFetchMode(pool: Dispatcher): Dispatcher {
   const dispatch = pool.dispatch.bind(pool);

@@ -7,7 +7,7 @@ import { bindingOf, probed, requireMembers } from "./probe.ts";
 
 type Method = (this: unknown, ...parameters: unknown[]) => unknown;
 
-/** A call of several steps, such as open, write and close. Node 26 has them for `readFile` and `writeFile`. */
+/** A call of several steps, such as open, write and close. Node has them for `readFile` and `writeFile`. */
 export interface FileJob {
   ondone: Method;
   /** Returns an error if the job has not begun. */
@@ -23,10 +23,8 @@ export interface NativeFiles {
   readonly FileHandle: { readonly prototype: { readonly close: Method } };
   /** `realpathSync` looks here for the result of its last `lstat`. */
   readonly statValues: Float64Array;
-  /** Newer releases have one more field. */
-  readonly statFsValues: Float64Array;
-  readonly ReadFileJob?: JobClass;
-  readonly WriteFileJob?: JobClass;
+  readonly ReadFileJob: JobClass;
+  readonly WriteFileJob: JobClass;
 }
 
 /** @throws NodeReleaseError */
@@ -34,8 +32,15 @@ export const nativeFiles = probed("the files", (): NativeFiles => {
   const native = bindingOf<NativeFiles>("fs");
   requireMembers(native, { FSReqCallback: "function", kUsePromises: "symbol", statValues: "object", open: "function" });
   requireMembers(native.FileHandle?.prototype, { close: "function" });
-  for (const type of jobClassesOf(native)) requireMembers(type.prototype, { run: "function" });
+  for (const type of jobClassesOf(native)) requireMembers(type?.prototype, { run: "function" });
   return native;
+});
+
+/** The real functions that throw for a wrong descriptor or mode. Call it first before they are replaced. */
+export const nativeChecks = probed("the files", () => {
+  const { fstat, access } = bindingOf<Record<"fstat" | "access", Method>>("fs");
+  requireMembers({ fstat, access }, { fstat: "function", access: "function" });
+  return { fstat, access };
 });
 
 /** The native half of a watcher of `fs.watch`. */
@@ -50,9 +55,7 @@ export const nativeWatches = probed("the watches of files", (): object => {
   return prototype;
 });
 
-/** Those that this release has. */
-export const jobClassesOf = ({ ReadFileJob, WriteFileJob }: NativeFiles): readonly JobClass[] =>
-  [ReadFileJob, WriteFileJob].filter((type) => type !== undefined);
+export const jobClassesOf = ({ ReadFileJob, WriteFileJob }: NativeFiles): readonly JobClass[] => [ReadFileJob, WriteFileJob];
 
 /** A native function has no prototype. */
 const isClass = (member: unknown): member is { readonly prototype: object } =>

@@ -39,7 +39,7 @@ export const httpInternals = probed("the module node:http", () => {
 
 type Parsers = readonly { getAsyncId(): number }[];
 
-/** Node 20 sorts a server's idle connections by their addresses in memory. This takes the oldest first. */
+/** Node sorts a server's idle connections by their addresses in memory. This takes the oldest first. */
 function inFixedOrder(close: () => void): (this: object) => void {
   return function () {
     const key = Object.getOwnPropertySymbols(this).find(({ description }) => description === "http.server.connections");

@@ -45,7 +45,7 @@ export interface NativeStream {
 /** Node's names for the asynchronous resources whose methods can schedule a native immediate. */
 export const schedulingResources: ReadonlySet<string> = new Set(["HTTP2SESSION", "HTTP2STREAM", "JSSTREAM"]);
 
-/** In Node 20, `onread` is a native field that looks like a method. Any use of it on a prototype is fatal. */
+/** These schedule nothing. `onread` is a native field, which no code may use on a prototype. */
 const readers = /^(?:constructor|onread|id|refreshState|localSettings|remoteSettings|hasPendingData|get[A-Z]\w*)$/;
 
 /** Returns the methods of such a resource's prototype, without those that only read. */

@@ -8,7 +8,7 @@ import { NodeReleaseError, requireMembers } from "./probe.ts";
 
 type Method = (this: object, ...parameters: unknown[]) => unknown;
 
-/** A job with a callback has it in `ondone`. Newer releases of Node return a promise for Web Crypto. */
+/** A job with a callback has it in `ondone`. One of Web Crypto returns a promise. */
 export interface CryptoJob {
   run: Method;
   ondone?: Method;

@@ -1,6 +1,6 @@
 /*
  * The random numbers of undici, the library inside `fetch`. It may be loaded before any run, and keeps Node's real
- * functions for the masks of WebSockets and, in newer releases, for the boundaries of forms.
+ * functions for the masks of WebSockets and for the boundaries of forms.
  */
 
 import { randomInt } from "node:crypto";
@@ -26,7 +26,7 @@ export const randomIntCache = probed("the function randomInt", (): Buffer => {
   return cache;
 });
 
-/** With these methods in that buffer, the boundary of a form comes from `Math.random`, as on Node 20. */
+/** With these methods in that buffer, the boundary of a form comes from `Math.random`. */
 export const seededBoundaries = {
   readUIntBE(this: Buffer, ...place: unknown[]): number {
     return isDrawingForUndici() ? Math.floor(Math.random() * boundariesMax) : readUIntBE.apply(this, place);

@@ -53,7 +53,11 @@ export async function runReal<Result>(trial: Trial<Result>, world: RealWorld): P
 
 function ownRealTime(): readonly (() => void)[] {
   const { now } = Date;
-  return [ownTimers(globalThis), ownTimers(timersModule), replaceWallClock(() => now() + processView.clockOffsetMs())];
+  return [
+    ownTimers(globalThis),
+    ownTimers(timersModule),
+    ...replaceWallClock(() => now() + processView.clockOffsetMs()),
+  ];
 }
 
 async function drive<Result>(run: ProgramRun<Result>, scope: Scope): Promise<boolean> {

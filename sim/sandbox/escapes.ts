@@ -6,6 +6,7 @@ import { createHook } from "node:async_hooks";
 import { promiseHooks } from "node:v8";
 import { MisuseError } from "../../scenarios/program/misuse.ts";
 import { arePromisesTracked } from "../node-internals/event-loop.ts";
+import { dryRun } from "./dry-run.ts";
 import { replace } from "./replace.ts";
 
 interface Escape {
@@ -70,7 +71,7 @@ export function detectEscapes(
   isVirtual: (type: string, resource: object) => boolean = () => false,
 ): () => void {
   const init = (_id: number, type: string, _trigger: number, resource: object): void => {
-    if (type === "PROMISE" || !isProgramRunning()) return;
+    if (type === "PROMISE" || dryRun.isOn || !isProgramRunning()) return;
     const problem = escapes.get(type);
     if (problem === undefined || isVirtual(type, resource)) {
       adopt(type, resource);

@@ -6,22 +6,20 @@
 import crypto from "node:crypto";
 import timers from "node:timers";
 import timerPromises from "node:timers/promises";
+import { randomBytesAliases } from "./random-sources.ts";
 import { replace } from "./replace.ts";
 
 /** Create it before anything is replaced. */
 export class RealGlobals {
   readonly #properties = [
-    ...valuesOf(globalThis, ["Date", "Intl", "Temporal", "performance", ...Object.keys(timers)]),
+    ...valuesOf(globalThis, ["Date", "Temporal", "performance", ...Object.keys(timers)]),
     ...valuesOf(process, ["hrtime", "uptime"]),
     ...valuesOf(performance, ["now"]),
     ...valuesOf(timers),
     ...valuesOf(timerPromises),
     ...valuesOf(AbortSignal, ["timeout"]),
     ...valuesOf(Math, ["random"]),
-    ...valuesOf(
-      crypto,
-      Object.keys(crypto).filter((name) => name.startsWith("random")),
-    ),
+    ...valuesOf(crypto, [...Object.keys(crypto).filter((name) => name.startsWith("random")), ...randomBytesAliases]),
     ...valuesOf(crypto.webcrypto, ["getRandomValues", "randomUUID"]),
   ];
 

@@ -13,6 +13,7 @@ import { replace } from "./replace.ts";
 import { replaceWallClock } from "./wall-clock.ts";
 import { withoutStack } from "./without-stack.ts";
 
+const realTimeout = AbortSignal.timeout;
 const epochMs = Date.UTC(2026, 0, 1);
 /** A program that sets more immediates without a pause polls. Each further one takes a millisecond. */
 const immediatesMax = 1_000;
@@ -64,10 +65,10 @@ export class VirtualTime {
     performance.now = this.#counted(performance.now);
     this.#restorers = [
       this.#delayTimers(),
-      replaceWallClock(this.#counted(() => this.#clock.now + view.clockOffsetMs())),
+      ...replaceWallClock(this.#counted(() => this.#clock.now + view.clockOffsetMs())),
       replace(process, { uptime: () => (performance.now() - view.startMs()) / 1_000 }),
       ...seedRandomSources(seed),
-      replace(AbortSignal, { timeout: timeoutSignal }),
+      replace(AbortSignal, { timeout: (ms: number) => timeoutSignal(ms, setTimeout) }),
       ...(isInRun === undefined ? [] : real.keepUnless(isInRun)),
     ];
     // Updates named imports, for example `setTimeout` of node:timers/promises.
@@ -143,9 +144,12 @@ export class VirtualTime {
   }
 }
 
-function timeoutSignal(ms: number): AbortSignal {
+/** As `AbortSignal.timeout`, with the timers of the caller. */
+export function timeoutSignal(ms: number, setTimer: (work: () => void, ms: number) => unknown): AbortSignal {
+  // Node throws its error then.
+  if (!Number.isInteger(ms) || ms < 0 || ms >= 2 ** 32) realTimeout(ms);
   const controller = new AbortController();
-  setTimeout(() => controller.abort(timeoutError()), ms);
+  setTimer(() => controller.abort(timeoutError()), ms);
   return controller.signal;
 }
 

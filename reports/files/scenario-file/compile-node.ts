@@ -1,6 +1,6 @@
 /*
  * Compiles the module that a store file with `inProcess` starts, for a real process. It gets the user's own files as one
- * ES module, because Node 20 cannot run TypeScript.
+ * ES module, because Node only strips types, and reads no tsconfig.json.
  */
 
 import { existsSync, readFileSync, realpathSync, statSync } from "node:fs";
@@ -52,8 +52,13 @@ export async function compileNode(file: string): Promise<string | undefined> {
   const inputs = Object.keys(metafile?.inputs ?? {});
   if (!inputs.some((input) => typeScript.test(input))) return undefined;
   const map = Buffer.from(withSources(sourceMap)).toString("base64");
-  return `${guardOf(inputs)}${code}${sourceMapLink(map)}\n`;
+  return `${guardOf(inputs)}${namingGlobalsOf(code)}${code}${sourceMapLink(map)}\n`;
 }
+
+/** esbuild repairs names with helpers. As globals, they let the text of a function run on its own. */
+const namingGlobalsOf = (code: string): string =>
+  Array.from(code.matchAll(/^var (__name\d*) =/gm), ([, name]) => `globalThis.${name} = ${naming};`).join("");
+const naming = '(target, value) => Object.defineProperty(target, "name", { value, configurable: true })';
 
 /** esbuild lets `require` start a file that awaits at its top level, and then returns its unfinished exports. */
 function requiresAwaiting(code: string): boolean {
@@ -61,14 +66,14 @@ function requiresAwaiting(code: string): boolean {
   return Array.from(awaiting).some(([, start]) => code.includes(`(${start}(), __toCommonJS(`));
 }
 
-/** If Node itself loaded one of the joined files, the program would have two instances of it. Node 20 lacks this hook. */
+/** If Node itself loaded one of the joined files, the program would have two instances of it. */
 function guardOf(inputs: readonly string[]): string {
   const urls = inputs.flatMap((it) => (existsSync(it) && !it.endsWith(".json") ? pathToFileURL(it).href : []));
   const problem = JSON.stringify(
     ` is loaded by a computed name, which would give it a second instance; ${builtFilesRemedy}`,
   );
   return [
-    'process.getBuiltinModule("node:module").registerHooks?.({ resolve(name, context, next) {',
+    'process.getBuiltinModule("node:module").registerHooks({ resolve(name, context, next) {',
     `const found = next(name, context); if (!${JSON.stringify(urls)}.includes(found.url)) return found;`,
     `const error = new Error("faultline: " + found.url + ${problem}); console.error(error.message); throw error; } });`,
   ].join(" ");
@@ -137,11 +142,11 @@ const optionalPackages: Plugin = {
   },
 };
 
-/** A real process loads an addon from its place in the project. */
+/** A real process loads an addon or WebAssembly from its place in the project. */
 const ownAddons: Plugin = {
   name: "own-addons",
   setup({ onResolve }) {
-    onResolve({ filter: /^\..*\.node$/ }, ({ path, resolveDir }) =>
+    onResolve({ filter: /^\..*\.(?:node|wasm)$/ }, ({ path, resolveDir }) =>
       existsSync(resolve(resolveDir, path)) ? { path: resolve(resolveDir, path), external: true } : undefined,
     );
   },

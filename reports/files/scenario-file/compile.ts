@@ -1,6 +1,6 @@
 /*
- * Compiles a user's scenario file and its imports into one script, because Node 20 cannot import TypeScript. All threads
- * run this script, so an edit during a campaign changes nothing. "faultline" always means the running program: the file
+ * Compiles a user's scenario file and its imports into one script. All threads run
+ * this script, so an edit during a campaign changes nothing. "faultline" always means the running program: the file
  * also works outside a project that has the package installed.
  */
 import { readFileSync, realpathSync, statSync } from "node:fs";
@@ -99,7 +99,8 @@ export async function compileUsersFile(
       entryPoints: [resolve(path)],
       bundle: true,
       platform: "node",
-      target: "node20",
+      target: "node26",
+      supported: { "import-source": true },
       sourcemap: "external",
       sourcesContent: false,
       outfile: "compiled-scenario.cjs",

@@ -6,7 +6,7 @@ import { existsSync, readFileSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
 import type { Plugin, PluginBuild } from "esbuild";
 import { isBuiltAsCommonJs, withImportsInPlace, withMarkedImports } from "../../../scenarios/store/common-js.ts";
-import { withoutMetadata } from "../../../scenarios/store/node-script.ts";
+import { withoutMetadata, withoutTsconfig } from "../../../scenarios/store/node-script.ts";
 import { UsageError } from "../../exit-code.ts";
 import { type Tsconfig, Tsconfigs } from "../../tsconfig.ts";
 import { asNodeResolves, findPackage, isSearch } from "./compile-store.ts";
@@ -27,17 +27,19 @@ export const asProjectBuilds = (entry: string, project: ProjectBuild, keepsModul
     const awaiting = new Map<string, Promise<boolean>>();
     build.onLoad({ filter: typeScript, namespace: "file" }, async ({ path }) => {
       const found = tsconfigs.of(path);
-      if (found === undefined) return undefined;
-      const { options } = found;
+      const options: Tsconfig["options"] = found?.options ?? {};
       const order = {
         sourcefile: path,
         loader: path.endsWith("x") ? "tsx" : "ts",
-        tsconfigRaw: JSON.stringify({ compilerOptions: options }),
+        tsconfigRaw: JSON.stringify({ compilerOptions: found?.options ?? withoutTsconfig }),
+        target: "node26",
+        supported: { "import-source": true },
         sourcemap: "inline",
         keepNames: true,
       } as const;
-      const plain = project.emittedOf(path, found) ?? (await build.esbuild.transform(readFileSync(path), order)).code;
-      if (options.emitDecoratorMetadata && /\b__decorateClass\(/.test(plain))
+      const plain =
+        (found && project.emittedOf(path, found)) ?? (await build.esbuild.transform(readFileSync(path), order)).code;
+      if (found?.options.emitDecoratorMetadata && /\b__decorateClass\(/.test(plain))
         throw new UsageError(withoutMetadata(path, found.path));
       const isCommonJs = !keepsModules && isBuiltAsCommonJs(path, typeAt(path), options);
       const code = isCommonJs ? await commonJsOf(plain, path, options, build) : plain;

@@ -3,11 +3,13 @@
  * `getconf` to learn about their computer, and do without the answer. Source: the behaviour of Node after ENOENT.
  */
 
-import { ChildProcess } from "node:child_process";
+import real, { ChildProcess } from "node:child_process";
 import { EventEmitter } from "node:events";
 import process from "node:process";
 import { PassThrough } from "node:stream";
 import { promisify } from "node:util";
+import { check } from "../../sandbox/dry-run.ts";
+import { replace } from "../../sandbox/replace.ts";
 import { phases, type ScriptProcess } from "./loop/process.ts";
 import { statusOf } from "./loop/system-errors.ts";
 
@@ -44,7 +46,7 @@ export function childProcessesOf(owner: ScriptProcess): object {
 
   function spawnSync(command: Command) {
     const error = errorOf(command, "spawnSync");
-    return { error, status: null, signal: null, output: null, pid: 0, stdout: noOutput, stderr: noOutput };
+    return { error, status: null, signal: null, output: null, pid: 0, stdout: undefined, stderr: undefined };
   }
 
   function execSync(command: Command): never {
@@ -55,7 +57,7 @@ export function childProcessesOf(owner: ScriptProcess): object {
   function execFile(command: Command, done: Done | undefined): EventEmitter {
     const { file, args, options } = command;
     const cmd = options.shell ? args.at(-1) : [file, ...args].join(" ");
-    const error = Object.assign(errorOf(command, "spawn"), { cmd, ...timeoutFields });
+    const error = Object.assign(errorOf(command, "spawn"), { cmd, timedOut: false });
     const output = options.encoding === "buffer" || options.encoding === null ? Buffer.alloc(0) : "";
     return childOf(owner, command, error).on("error", () => done?.(error, output, output));
   }
@@ -73,20 +75,44 @@ export function childProcessesOf(owner: ScriptProcess): object {
     return Object.defineProperty(run, promisify.custom, { value: promised });
   }
 
+  // Otherwise a check of arguments could start a real program.
+  if (!String(real.spawn).includes("child.spawn(")) return {};
+  const [ofSpawn, ofExec, ofExecFile] = [
+    parserOf(real.spawn, commandOf),
+    parserOf(real.exec, shellCommandOf),
+    parserOf(real.execFile, commandOf),
+  ];
   return {
-    spawn: (...given: unknown[]) => childOf(owner, commandOf(given), errorOf(commandOf(given), "spawn", true)),
-    spawnSync: (...given: unknown[]) => spawnSync(commandOf(given)),
-    exec: withCallback(shellCommandOf),
-    execSync: (...given: unknown[]) => execSync(shellCommandOf(given)),
-    execFile: withCallback(commandOf),
-    execFileSync: (...given: unknown[]) => execSync(commandOf(given)),
+    spawn(...given: unknown[]): EventEmitter {
+      const command = ofSpawn(given);
+      return childOf(owner, command, errorOf(command, "spawn", true));
+    },
+    spawnSync: (...given: unknown[]) => spawnSync(ofSpawn(given)),
+    exec: withCallback(ofExec),
+    execSync: (...given: unknown[]) => execSync(ofExec(given)),
+    execFile: withCallback(ofExecFile),
+    execFileSync: (...given: unknown[]) => execSync(ofExecFile(given)),
   };
 }
 
-/** Node has changed this value. */
-const noOutput = Number.parseInt(process.versions.node, 10) < 22 ? null : undefined;
-/** Only later releases of Node 26 have this field. */
-const timeoutFields = "timedOut" in new ChildProcess() ? { timedOut: false } : {};
+/** Node's own function checks the arguments first. It is stopped where it would start the program. */
+const parserOf =
+  (ofNode: (...given: never[]) => unknown, parse: (given: readonly unknown[]) => Command) =>
+  (given: readonly unknown[]): Command => {
+    const restore = replace(ChildProcess.prototype, { spawn: stop });
+    try {
+      check(ofNode, given);
+    } catch (thrown) {
+      if (thrown !== stop) throw thrown;
+    } finally {
+      restore();
+    }
+    return parse(given);
+  };
+
+function stop(): never {
+  throw stop;
+}
 
 const isCallback = (given: unknown): given is Done => typeof given === "function";
 
@@ -94,9 +120,7 @@ const optionsIn = (given: readonly unknown[]): Options =>
   given.find((it) => typeof it === "object" && it !== null && !Array.isArray(it)) ?? {};
 
 function commandOf(given: readonly unknown[], options = optionsIn(given)): Command {
-  const [file, list] = given;
-  if (typeof file !== "string")
-    throw Object.assign(new TypeError('The "file" argument must be of type string'), { code: "ERR_INVALID_ARG_TYPE" });
+  const [file, list] = [String(given[0]), given[1]];
   const args = Array.isArray(list) ? list.map(String) : [];
   const { shell } = options;
   if (!shell) return { program: file, file, args, options };
@@ -118,7 +142,8 @@ function childOf(owner: ScriptProcess, { file, args, options }: Command, error: 
   const [stdin, stdout, stderr] = streams;
   const exitCode = statusOf("ENOENT");
   const child = Object.assign(new EventEmitter(), {
-    ...{ pid: undefined, connected: false, killed: false, exitCode: null, signalCode: null, ...timeoutFields },
+    [Symbol.dispose]: () => undefined,
+    ...{ pid: undefined, connected: false, killed: false, exitCode: null, signalCode: null, timedOut: false },
     ...{ spawnfile: file, spawnargs: [file, ...args], stdin, stdout, stderr, stdio: streams },
     ...{ kill: () => false, ref: () => undefined, unref: () => undefined },
   });

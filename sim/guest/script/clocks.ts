@@ -1,16 +1,18 @@
 /*
- * The clocks that one process reads: `Date`, `performance` and those of `process`.
+ * The clocks that one process reads: `Date`, `Temporal`, `performance.now` and those of `process`.
  */
 
+import process from "node:process";
+import { inspect } from "node:util";
+import { checked } from "../../sandbox/dry-run.ts";
 import { replace } from "../../sandbox/replace.ts";
-import { wallClockOf } from "../../sandbox/wall-clock.ts";
 import { nsPerMs } from "../machine/timeline.ts";
-import { utilizationOf } from "./diagnostics.ts";
+import { parseDate, timeZone } from "./locale.ts";
 import { ended, type ScriptProcess } from "./loop/process.ts";
-import { picked, refusing } from "./refusals.ts";
 
-const RealDate = Date;
-const realPerformance = performance;
+const [RealDate, realHrtime] = [Date, process.hrtime];
+/** It reads the real time of the event from a private field. */
+const showEvent: unknown = Reflect.get(Event.prototype, inspect.custom);
 /** Each read takes time, so that a loop that waits for the clock ends. After so many in one callback, they take more. */
 const reads = { quick: 10_000, quickNs: 100, slowNs: 10_000, events: 0.05 };
 
@@ -28,20 +30,14 @@ export function clocksOf(owner: ScriptProcess) {
     return clock;
   };
   const sinceStartMs = (): number => (read().monotonicNs - startNs) / nsPerMs;
-  const hrtime = ([seconds, ns]: readonly [number, number] = [0, 0]): [number, number] => {
+  const hrtime = checked(realHrtime, ([seconds, ns]: readonly [number, number] = [0, 0]): [number, number] => {
     const passedNs = read().monotonicNs - seconds * 1e9 - ns;
-    return [Math.floor(passedNs / 1e9), passedNs % 1e9];
-  };
-  const ofPerformance = {
-    ...marksOf(sinceStartMs),
-    now: sinceStartMs,
-    timeOrigin: clock.wallUs / 1_000,
-    eventLoopUtilization: utilizationOf(owner, sinceStartMs),
-    markResourceTiming: () => undefined,
-  };
+    const wholeSeconds = Math.floor(passedNs / 1e9);
+    return [wholeSeconds, passedNs - wholeSeconds * 1e9];
+  });
   return {
     wallMs: () => Math.floor(read().wallUs / 1_000),
-    performance: refusing(owner, "performance", Object.getPrototypeOf(realPerformance), ofPerformance),
+    sinceStartMs,
     hrtime: Object.assign(hrtime, { bigint: () => BigInt(read().monotonicNs) }),
     uptime: () => sinceStartMs() / 1_000,
   };
@@ -49,65 +45,66 @@ export function clocksOf(owner: ScriptProcess) {
 
 function OwnDate(...given: unknown[]): Date | string {
   if (new.target === undefined) return new RealDate(ScriptDate.now()).toString();
-  const values = given.length > 0 ? given : [ScriptDate.now()];
-  return Reflect.construct(RealDate, values, new.target === OwnDate ? RealDate : new.target);
+  const [first] = given;
+  const moment = typeof first === "string" ? parseDate(first) : first;
+  const value =
+    given.length === 0 ? ScriptDate.now() : given.length === 1 ? moment : Reflect.apply(RealDate.UTC, RealDate, given);
+  return Reflect.construct(RealDate, [value], new.target === OwnDate ? RealDate : new.target);
 }
 
 /** The class `Date` of all processes, because all dates have one `constructor`. Each process replaces its `now`. */
-export const ScriptDate = Object.assign(Object.defineProperty(OwnDate, "name", { value: "Date" }), {
-  prototype: RealDate.prototype,
-  now: (): number => Date.now(),
-  parse: RealDate.parse,
-  UTC: RealDate.UTC,
-});
-
-/** `Temporal` of all processes, where Node has it. */
-export const temporalGlobals = picked(
-  wallClockOf(() => ScriptDate.now()),
-  "Temporal",
+export const ScriptDate = Object.assign(
+  Object.defineProperties(OwnDate, { name: { value: "Date" }, length: { value: 7 } }),
+  {
+    prototype: RealDate.prototype,
+    now: (): number => Date.now(),
+    parse: parseDate,
+    UTC: RealDate.UTC,
+  },
 );
+
+const instant = () => Temporal.Instant.fromEpochMilliseconds(ScriptDate.now());
+const zonedDateTimeISO = (zone: Temporal.TimeZoneLike = timeZone) => instant().toZonedDateTimeISO(zone);
+
+/** The members of `Temporal.Now` for all processes. */
+export const temporalNow = {
+  instant,
+  zonedDateTimeISO,
+  timeZoneId: () => timeZone,
+  plainDateTimeISO: (zone?: Temporal.TimeZoneLike) => zonedDateTimeISO(zone).toPlainDateTime(),
+  plainDateISO: (zone?: Temporal.TimeZoneLike) => zonedDateTimeISO(zone).toPlainDate(),
+  plainTimeISO: (zone?: Temporal.TimeZoneLike) => zonedDateTimeISO(zone).toPlainTime(),
+};
 
 /** The class `File` of all processes. It makes Node's own files, whose default date would be the real one. */
 export const ScriptFile = new Proxy(File, {
-  construct: (real, [parts, name, options], target) =>
-    Reflect.construct(real, [parts, name, { ...options, lastModified: options?.lastModified ?? Date.now() }], target),
+  construct(real, given, target) {
+    const { lastModified = Date.now(), type, endings } = Object(given[2]);
+    const isObject = typeof (given[2] ?? {}) === "object";
+    const options = isObject ? { lastModified, type, endings } : given[2];
+    return Reflect.construct(real, given.length < 2 ? given : [given[0], given[1], options], target);
+  },
 });
 
-/** Keeps dates and events from leading to the real clock. An event gets the time of its first use. Returns the undo. */
-export function hideRealClock(): () => void {
+/** Keeps dates, files and events from leading to the real clock. An event gets the time of its first use. Returns the undo. */
+export function hideRealClock(): readonly (() => void)[] {
   const stamps = new WeakMap<object, number>();
-  const restoreDates = replace(ScriptDate.prototype, { constructor: ScriptDate });
-  const restoreEvents = replace(Event.prototype, { timeStamp: 0 });
+  const restorers = [
+    replace(ScriptDate.prototype, { constructor: ScriptDate }),
+    replace(ScriptFile.prototype, { constructor: ScriptFile }),
+    replace(Event.prototype, { timeStamp: 0 }),
+    () => Reflect.set(Event.prototype, inspect.custom, showEvent),
+  ];
+  Reflect.set(Event.prototype, inspect.custom, function (this: Event, depth: number, options: object): string {
+    const { type, defaultPrevented, cancelable, timeStamp } = this;
+    if (depth < 0) return this.constructor.name;
+    return `${this.constructor.name} ${inspect({ type, defaultPrevented, cancelable, timeStamp }, options)}`;
+  });
   Object.defineProperty(Event.prototype, "timeStamp", {
     get(this: object) {
       if (!stamps.has(this)) stamps.set(this, performance.now());
       return stamps.get(this);
     },
   });
-  return () => {
-    restoreDates();
-    restoreEvents();
-  };
-}
-
-type Moment = string | number | undefined;
-
-/** `performance.mark` and `measure`. They only return their entries. */
-function marksOf(nowMs: () => number): object {
-  const marks = new Map<string, number>();
-  const timeOf = (moment: Moment) => (typeof moment === "string" ? marks.get(moment) : moment);
-  return {
-    mark(name: string, { startTime = nowMs(), detail = null } = {}) {
-      marks.set(name, startTime);
-      return { name, entryType: "mark", startTime, duration: 0, detail };
-    },
-    measure(name: string, from?: string | { start?: Moment; end?: Moment; duration?: number }, to?: string) {
-      const { start, end, duration } = typeof from === "object" ? from : { start: from, end: to, duration: undefined };
-      const endMs = timeOf(end) ?? nowMs();
-      const startTime = timeOf(start) ?? (duration === undefined ? 0 : endMs - duration);
-      return { name, entryType: "measure", startTime, duration: duration ?? endMs - startTime };
-    },
-    clearMarks: (name?: string): void => void (name === undefined ? marks.clear() : marks.delete(name)),
-    clearMeasures: (): void => undefined,
-  };
+  return restorers;
 }

@@ -1,14 +1,14 @@
 /*
- * What monitoring packages ask of a process: node:diagnostics_channel, node:perf_hooks, and the figures of node:v8.
+ * What monitoring packages ask of a process: node:diagnostics_channel, `util.debuglog`, and the figures of node:v8.
  */
 
 import type { AsyncLocalStorage } from "node:async_hooks";
 import type { Channel } from "node:diagnostics_channel";
-import { createHistogram } from "node:perf_hooks";
+import { posix } from "node:path";
+import { format } from "node:util";
 import v8 from "node:v8";
 import { activeChannels } from "../../node-internals/channels.ts";
-import { callbackNs, type ScriptProcess } from "./loop/process.ts";
-import type { Timers } from "./loop/timers.ts";
+import type { ScriptProcess } from "./loop/process.ts";
 
 type Subscriber = (message: unknown, name: string | symbol) => void;
 
@@ -39,59 +39,22 @@ export function channelMethodsOf(owner: ScriptProcess): object {
   };
 }
 
-/** The parts of node:perf_hooks that would measure in real time. */
-export function monitorsOf(owner: ScriptProcess, timers: Timers): object {
-  return {
-    monitorEventLoopDelay({ resolution = 10 } = {}): object {
-      const histogram = createHistogram();
-      let timer: { close(): unknown } | undefined;
-      let lastNs = 0;
-      const sample = (): void => {
-        const { monotonicNs } = owner.machine.clock;
-        histogram.record(Math.max(1, Math.round(monotonicNs - lastNs)));
-        lastNs = monotonicNs;
-      };
-      const toggle = (isOn: boolean) => (): boolean => {
-        if (isOn === (timer !== undefined)) return false;
-        timer?.close();
-        timer = isOn ? timers.functions.setInterval(sample, resolution).unref() : undefined;
-        lastNs = owner.machine.clock.monotonicNs;
-        return true;
-      };
-      return Object.assign(histogram, { enable: toggle(true), disable: toggle(false) });
-    },
-    /** A simulated process collects no garbage, so such an observer gets no entries. */
-    PerformanceObserver: class {
-      static readonly supportedEntryTypes = ["gc"];
-
-      observe({ type, entryTypes = [type] }: { type?: string; entryTypes?: readonly unknown[] }): void {
-        const other = entryTypes.find((it) => it !== "gc");
-        if (other !== undefined) owner.refuse(`observes performance entries of the type ${other}`);
-      }
-
-      disconnect(): void {}
-
-      takeRecords(): never[] {
-        return [];
-      }
-    },
-  };
-}
-
-/** In milliseconds. */
-export interface Utilization {
-  readonly idle: number;
-  readonly active: number;
-}
-
-/** As `performance.eventLoopUtilization`. Each callback counts for its simulated duration. */
-export function utilizationOf(owner: ScriptProcess, sinceStartMs: () => number) {
-  return (newer?: Utilization, older?: Utilization): object => {
-    const activeMs = (owner.callbacks * callbackNs) / 1e6;
-    const now = { active: activeMs, idle: Math.max(0, sinceStartMs() - activeMs) };
-    const [to, from] = newer && older ? [newer, older] : [now, newer ?? { idle: 0, active: 0 }];
-    const [idle, active] = [to.idle - from.idle, to.active - from.active];
-    return { idle, active, utilization: active / (idle + active) };
+/** `util.debuglog`. Node's own function has read NODE_DEBUG when the thread began. */
+export function debuglogOf(variables: ReadonlyMap<string, string>) {
+  const patterns = variables.get("NODE_DEBUG")?.split(",") ?? [];
+  return (section: string, onFirstUse?: (log: unknown) => void): unknown => {
+    const name = String(section).toUpperCase();
+    const enabled = patterns.some((it) => posix.matchesGlob(name, it.toUpperCase()));
+    const write = (...given: unknown[]): void => {
+      if (enabled) globalThis.process.stderr.write(`${name} ${globalThis.process.pid}: ${format(...given)}\n`);
+    };
+    let report = typeof onFirstUse === "function" ? onFirstUse : undefined;
+    const log = (...given: unknown[]): void => {
+      report?.(Object.assign(write, { enabled }));
+      report = undefined;
+      write(...given);
+    };
+    return Object.assign(log, { enabled });
   };
 }
 
@@ -99,7 +62,6 @@ const zerosOf = (real: object): object => Object.fromEntries(Object.keys(real).m
 
 /** Parts of node:v8. The figures agree with `process.memoryUsage`. */
 export const heapParts = {
-  startupSnapshot: { isBuildingSnapshot: () => false },
   getHeapStatistics: (): object => ({
     ...zerosOf(v8.getHeapStatistics()),
     total_heap_size: memory.heapTotal,

@@ -11,22 +11,26 @@ import process from "node:process";
 import { importName, type NodeScript } from "../../../scenarios/store/node-script.ts";
 import { activeChannels } from "../../node-internals/channels.ts";
 import { fetchInternals, isPoolKey } from "../../node-internals/fetch.ts";
-import { fileAccesses, nativeWatches } from "../../node-internals/files.ts";
+import { fileAccesses, nativeChecks, nativeWatches } from "../../node-internals/files.ts";
 import { httpInternals } from "../../node-internals/http.ts";
 import { http2Internals } from "../../node-internals/http2.ts";
+import { lineReaders } from "../../node-internals/readline.ts";
 import { tcpInternals } from "../../node-internals/sockets.ts";
 import { guarded } from "../../sandbox/read-only.ts";
+import { timeoutSignal } from "../../sandbox/virtual-time.ts";
 import { lookUp } from "../machine/lookup.ts";
 import { windowed } from "../machine/windowed-random.ts";
-import { clocksOf, ScriptDate, ScriptFile, temporalGlobals } from "./clocks.ts";
+import { clocksOf, ScriptDate, ScriptFile, temporalNow } from "./clocks.ts";
 import { cryptoMethodsOf } from "./crypto/methods.ts";
-import { channelMethodsOf, monitorsOf } from "./diagnostics.ts";
+import { channelMethodsOf, debuglogOf } from "./diagnostics.ts";
 import { FileBinding } from "./files/binding.ts";
 import { FileCalls } from "./files/file-calls.ts";
 import { ProjectFiles, type UsedFiles } from "./files/project-files.ts";
-import { writeFunctions } from "./files/write-file.ts";
+import { writeWithoutJob } from "./files/write-file.ts";
 import { sharedUnknowns } from "./known-members.ts";
 import { Loader } from "./loader/loader.ts";
+import { locale } from "./locale.ts";
+import { locksOf } from "./locks.ts";
 import type { Lifecycle, ScriptProcess } from "./loop/process.ts";
 import { requireCallback, Timers } from "./loop/timers.ts";
 import { channelsOf, cloneWithPorts } from "./messages.ts";
@@ -37,9 +41,11 @@ import { lookupOf } from "./net/names.ts";
 import { serverMethodsOf, socketMethodsOf } from "./net/tcp.ts";
 import { webSocketOf } from "./net/web-socket.ts";
 import { globalObjectOf, type OwnProperties, type View } from "./own-properties.ts";
+import { histogramMethodsOf, histograms, performanceOf } from "./performance.ts";
 import { ProcessObject } from "./process-object.ts";
 import { ScriptProgram } from "./program.ts";
-import { picked, refusalOf, refusing, standInsOf } from "./refusals.ts";
+import { picked, refusing, standInsOf } from "./refusals.ts";
+import { objectUrlsOf, resourceIdsOf } from "./thread-state.ts";
 
 /** A script, and how a command starts it. */
 export interface Invocation {
@@ -58,13 +64,12 @@ interface Surroundings {
 }
 
 const realMicrotask = queueMicrotask;
-/** Node 20 has none. */
-const realNavigator: object | undefined = Reflect.get(globalThis, "navigator");
+const [realNavigator, realTemporal] = [navigator, Temporal];
 
 /** Probes the private parts of Node that each process needs. Nothing may be replaced yet. @throws NodeReleaseError */
 export function probeForProcesses(): void {
-  for (const probe of [fetchInternals, fileAccesses, nativeWatches, tcpInternals, httpInternals]) probe();
-  for (const probe of [http2Internals, activeChannels, sharedUnknowns]) probe();
+  for (const probe of [fetchInternals, fileAccesses, nativeChecks, nativeWatches, tcpInternals, httpInternals]) probe();
+  for (const probe of [http2Internals, activeChannels, lineReaders, sharedUnknowns]) probe();
 }
 
 /** Fills the view of a new process. No process may be running. */
@@ -77,11 +82,37 @@ export function boot(owner: ScriptProcess, { script, args, variables }: Invocati
   const project = new ProjectFiles(script.project, properties.outside, around.read);
   const files = new FileCalls(owner, project);
   const binding = new FileBinding(owner, files);
-  const [channels, monitors] = [channelsOf(owner), monitorsOf(owner, timers)];
-  const requireAt = (place: string | URL): unknown => loader.requireAt(place);
-  const modules = new Modules(owner, { timers, channels, monitors, requireAt }, properties.outside);
+  const hooks = performanceOf(owner, timers, clocks.sinceStartMs);
+  const [urls, locks] = [objectUrlsOf(owner), locksOf(owner)];
+  const exported = { ...channelsOf(owner), ...webSocketOf(owner, timers), ...hooks.globals, File: ScriptFile };
+  const debuglog = debuglogOf(variables);
+  const modules = new Modules(
+    owner,
+    {
+      timers,
+      globals: exported,
+      ofModules: {
+        buffer: picked(urls, "resolveObjectURL"),
+        module: {
+          createRequire: (place: string | URL) => loader.requireAt(place),
+          findPackageJSON: (...given: [string | URL]) => loader.findManifest(...given),
+        },
+        perf_hooks: hooks.functions,
+        util: { debuglog, debug: debuglog, getCallSites: program.callSites },
+        worker_threads: { locks },
+      },
+    },
+    properties.outside,
+  );
   const words = [script.path, ...args];
-  const life = new ProcessObject(owner, { words, variables, clocks, files, getBuiltinModule: modules.builtIn });
+  const life = new ProcessObject(owner, {
+    words,
+    variables,
+    clocks,
+    files,
+    getBuiltinModule: modules.builtIn,
+    mainModule: () => loader.main,
+  });
   const random = windowed(owner.launch.random.fork("Math.random"), owner.machine);
   const claim = (key: string | symbol): void => properties.claim(view, globalThis, key);
   const pools = fetchInternals();
@@ -108,19 +139,21 @@ export function boot(owner: ScriptProcess, { script, args, variables }: Invocati
   for (const { host, prefix, names } of sharedUnknowns()) define(host, standInsOf(owner, prefix, host, names));
   define(globalThis, {
     ...timers.functions,
-    ...channels,
+    ...exported,
     structuredClone: cloneWithPorts,
-    ...webSocketOf(owner, timers),
-    ...picked(monitors, "PerformanceObserver"),
     Date: ScriptDate,
-    File: ScriptFile,
-    ...temporalGlobals,
-    performance: clocks.performance,
+    Temporal: realTemporal,
+    navigator: navigatorOf(owner, locks),
     ...picked(life, "process console"),
     ...steadyGlobalsOf(owner),
     [importName]: loader.importInText,
+    // esbuild repairs names with these helpers. As globals, they let the text of a function run on its own.
+    __name: named,
+    __name2: named,
     fetch(...given: Parameters<typeof fetch>): Promise<Response> {
-      if (/^https:/i.test(Object(given[0]).url ?? given[0])) owner.refuse("uses TLS");
+      const address = String(Object(given[0]).url ?? given[0]);
+      if (/^https:/i.test(address)) owner.refuse("uses TLS");
+      if (/^blob:/i.test(address)) owner.refuse("fetches a blob: URL");
       for (const key of pools.keys) usePool(key);
       return sharedFetch(...given);
     },
@@ -128,17 +161,22 @@ export function boot(owner: ScriptProcess, { script, args, variables }: Invocati
   define(Math, { random: guarded(() => (random.nextUint32() * 2 ** 21 + (random.nextUint32() >>> 11)) / 2 ** 53) });
   define(Error, { prepareStackTrace: program.stackOf });
   define(ScriptDate, { now: clocks.wallMs });
-  define(AbortSignal, { timeout: (ms: number) => timeoutSignalOf(timers, ms) });
-  define(Atomics, { wait: refusalOf(owner, "Atomics.wait"), waitAsync: refusalOf(owner, "Atomics.waitAsync") });
+  define(realTemporal.Now, temporalNow);
+  const setUnrefTimer = (work: () => void, ms: number) => timers.functions.setTimeout(work, ms).unref();
+  define(AbortSignal, { timeout: (ms: number) => timeoutSignal(ms, setUnrefTimer) });
+  define(histograms, histogramMethodsOf(clocks.hrtime.bigint));
+  define(URL, urls.ofUrl);
+  define(...resourceIdsOf());
   define(wasm, compilersAtOnce);
-  // `path.resolve` and `util.parseArgs` ask the real object.
-  define(process, picked(life.process, "cwd argv execArgv"));
+  // Node's own code asks the real object, for example in `path.resolve`, `console.time` and `util.styleText`.
+  define(process, picked(life.process, "cwd argv execArgv env hrtime"));
+  for (const stream of [process.stdout, process.stderr]) define(stream, { isTTY: undefined });
   define(process, life.eventsOfNode);
   define(activeChannels().prototype, channelMethodsOf(owner));
   for (const [host, methods] of cryptoMethodsOf(owner)) define(host, methods);
   for (const access of fileAccesses()) define(access.host, binding.replacementsOf(access));
   define(nativeWatches(), binding.watchMethods);
-  define(fs, writeFunctions());
+  define(fs, { writeFile: writeWithoutJob });
   define(dns, { lookup: lookupOf(owner) });
   define(Socket.prototype, socketMethodsOf(owner, timers));
   define(Server.prototype, serverMethodsOf(owner));
@@ -151,10 +189,12 @@ export function boot(owner: ScriptProcess, { script, args, variables }: Invocati
   return life;
 }
 
-/** Replaces the globals whose behaviour depends on the garbage collector or on the computer. */
+const named = (target: object, value: string): object =>
+  Object.defineProperty(target, "name", { value, configurable: true });
+
+/** Replaces the globals whose behaviour depends on the garbage collector. */
 function steadyGlobalsOf(owner: ScriptProcess): object {
   return {
-    ...(realNavigator && { navigator: navigatorOf(owner, realNavigator) }),
     WeakRef: StrongRef,
     FinalizationRegistry: SilentRegistry,
     queueMicrotask(work: () => void): void {
@@ -165,28 +205,33 @@ function steadyGlobalsOf(owner: ScriptProcess): object {
 }
 
 /** It agrees with the simulated node:os. */
-const navigatorOf = (owner: ScriptProcess, real: object): object =>
-  refusing(owner, "navigator", Object.getPrototypeOf(real), {
-    ...picked(real, "userAgent language languages"),
+const navigatorOf = (owner: ScriptProcess, locks: object): object =>
+  refusing(owner, "navigator", realNavigator, {
+    [Symbol.toStringTag]: "Navigator",
+    userAgent: realNavigator.userAgent,
+    language: locale,
+    languages: [locale],
     hardwareConcurrency: 1,
     platform: `Linux ${machine()}`,
+    locks,
   });
 
-class StrongRef {
-  readonly #target: object;
+class StrongRef extends WeakRef<WeakKey> {
+  readonly #target: WeakKey;
 
-  constructor(target: object) {
+  constructor(target: WeakKey) {
+    super(target);
     this.#target = target;
   }
 
-  deref(): object {
+  override deref(): WeakKey {
     return this.#target;
   }
 }
 
 class SilentRegistry extends FinalizationRegistry<unknown> {
-  constructor() {
-    super(() => undefined);
+  constructor(onCollected: () => void) {
+    super(typeof onCollected === "function" ? () => undefined : onCollected);
   }
 }
 
@@ -196,15 +241,10 @@ const wasm: Record<"Module" | "Instance", new (...given: unknown[]) => object> =
 const compilersAtOnce = {
   compile: async (bytes: unknown): Promise<object> => new wasm.Module(bytes),
   async instantiate(source: unknown, imports: unknown): Promise<object> {
-    if (source instanceof wasm.Module) return new wasm.Instance(source, imports);
+    // For wrong imports, the constructor throws the error.
+    if (source instanceof wasm.Module || (imports !== undefined && Object(imports) !== imports))
+      return new wasm.Instance(source, imports);
     const module = new wasm.Module(source);
     return { module, instance: new wasm.Instance(module, imports) };
   },
 };
-
-function timeoutSignalOf(timers: Timers, ms: number): AbortSignal {
-  const controller = new AbortController();
-  const abort = () => controller.abort(new DOMException("The operation was aborted due to timeout", "TimeoutError"));
-  timers.functions.setTimeout(abort, ms).unref();
-  return controller.signal;
-}

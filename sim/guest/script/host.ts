@@ -6,16 +6,20 @@ import process from "node:process";
 import { assert } from "../../../core/index.ts";
 import type { UnmetNeed } from "../../../scenarios/findings/unmet-need.ts";
 import { loopRemedy, nativeRemedy } from "../../../scenarios/store/node-script.ts";
+import { steadyLineEnds } from "../../node-internals/readline.ts";
 import type { Launch } from "../machine/process.ts";
 import { isTimeLimit } from "../world/watchdog.ts";
 import { hideRealClock } from "./clocks.ts";
 import type { UsedFiles } from "./files/project-files.ts";
 import { keepReversible } from "./fixed-properties.ts";
 import { boot, type Invocation } from "./globals.ts";
+import { localeMethods } from "./locale.ts";
 import { ScriptProcess } from "./loop/process.ts";
 import { Observation } from "./observation.ts";
 import { OwnProperties, type View } from "./own-properties.ts";
 import { ScriptProgram } from "./program.ts";
+import { replaceAll } from "./shared-methods.ts";
+import { bufferMethods } from "./thread-state.ts";
 
 /** The CPU time that one callback may take, with its ticks and promise jobs. */
 export const callbackMsMax = 10_000;
@@ -34,8 +38,8 @@ export class ScriptHost {
   readonly #wake: () => void;
   /** The view of a process during a callback in which it loads modules. */
   #loading: View | undefined;
-  #restoreClock: (() => void) | undefined;
-  #restoreDefinitions: (() => void) | undefined;
+  /** They undo the changes that all processes share. */
+  #restorers: readonly (() => void)[] | undefined;
   #giveUp: Start["giveUp"] | undefined;
 
   /** @param wake asks the sandbox to run the ticks and promise jobs before the next event */
@@ -72,8 +76,12 @@ export class ScriptHost {
       start.giveUp(reason, { node, kind: "part", phrase });
     };
     this.#giveUp = start.giveUp;
-    this.#restoreClock ??= hideRealClock();
-    this.#restoreDefinitions ??= keepReversible(() => this.running);
+    this.#restorers ??= [
+      ...hideRealClock(),
+      steadyLineEnds(),
+      ...replaceAll([...localeMethods(), ...bufferMethods]),
+      keepReversible(() => this.running),
+    ];
     const started = new ScriptProcess({ ...start, enter, refuse, caller }, (owner) =>
       properties.outside(() => boot(owner, invocation, { properties, view, read: this.read, beforeRun })),
     );
@@ -120,7 +128,6 @@ export class ScriptHost {
     this.checkSharedObjects();
     for (const cleanups of this.#cleanups) for (const cleanup of cleanups) cleanup();
     this.#properties.restore();
-    this.#restoreDefinitions?.();
-    this.#restoreClock?.();
+    for (const restore of this.#restorers?.toReversed() ?? []) restore();
   }
 }

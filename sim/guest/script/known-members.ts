@@ -10,10 +10,10 @@ import { probed } from "../../node-internals/probe.ts";
 const withSync = (names: string): string => names.replace(/\w+/g, "$& $&Sync");
 const ofFunctions = "length name prototype";
 const fileCalls = `access appendFile chmod chown copyFile glob lchmod lchown link lstat lutimes mkdir mkdtemp
-  mkdtempDisposable open readdir readFile readlink realpath rename rm rmdir stat statfs symlink truncate unlink utimes writeFile`;
+  mkdtempDisposable mkstemp open readdir readFile readlink realpath rename rm rmdir stat statfs symlink truncate unlink utimes writeFile`;
 const assertions = `${ofFunctions} fail AssertionError ok equal notEqual deepEqual notDeepEqual deepStrictEqual
   notDeepStrictEqual strictEqual notStrictEqual throws rejects doesNotThrow doesNotReject ifError match doesNotMatch
-  CallTracker strict partialDeepStrictEqual Assert`;
+  strict partialDeepStrictEqual Assert`;
 const paths = `resolve normalize isAbsolute join relative toNamespacedPath dirname basename extname format parse
   matchesGlob win32 posix _makeLong`;
 const webStreams = `ReadableStream ReadableStreamDefaultReader ReadableStreamBYOBReader ReadableStreamBYOBRequest
@@ -33,27 +33,27 @@ const typedArrays = `Uint8Array Uint8ClampedArray Uint16Array Uint32Array Int8Ar
 const ofModules: Readonly<Record<string, string>> = {
   assert: assertions,
   "assert/strict": assertions,
-  buffer: `Buffer SlowBuffer transcode isUtf8 isAscii isLatin1 btoa atob constants INSPECT_MAX_BYTES Blob
+  buffer: `Buffer transcode isUtf8 isAscii isLatin1 btoa atob constants INSPECT_MAX_BYTES Blob
     resolveObjectURL File`,
   constants: "",
   crypto: `${withSync("argon2 checkPrime generateKey generateKeyPair generatePrime hkdf pbkdf2 randomFill scrypt")}
-    createECDH ECDH createCipher createCipheriv createDecipher createDecipheriv createHash createHmac createPrivateKey createPublicKey
+    createECDH ECDH createCipheriv createDecipheriv createHash createHmac createMac getMacs parsePKCS12 createPrivateKey createPublicKey
     createSecretKey createSign createVerify decapsulate diffieHellman getCipherInfo getCiphers getCurves getFips getHashes
     hash privateDecrypt privateEncrypt publicDecrypt randomBytes randomInt randomUUID randomUUIDv7 secureHeapUsed sign
-    timingSafeEqual verify Certificate Cipher Cipheriv Decipher Decipheriv Hash Hmac KeyObject Sign Verify X509Certificate
+    timingSafeEqual verify Certificate Cipheriv Decipheriv Hash Hmac KeyObject Sign Verify X509Certificate
     constants fips getRandomValues prng pseudoRandomBytes rng subtle webcrypto`,
   events: `${ofFunctions} addAbortListener once on getEventListeners getMaxListeners EventEmitter captureRejections
     EventEmitterAsyncResource defaultMaxListeners setMaxListeners init listenerCount`,
   fs: `${withSync(`${fileCalls} close exists fchmod fchown fdatasync fstat fsync ftruncate futimes read readv write writev`)}
     createReadStream createWriteStream watch Dirent Stats ReadStream WriteStream FileReadStream FileWriteStream
-    Utf8Stream _toUnixTimestamp F_OK R_OK W_OK X_OK constants promises`,
+    Utf8Stream _toUnixTimestamp constants promises`,
   "fs/promises": `${fileCalls} watch constants`,
   http: `_connectionListener METHODS STATUS_CODES Agent ClientRequest IncomingMessage OutgoingMessage Server
     ServerResponse createServer validateHeaderName validateHeaderValue isValidHeaderName isValidHeaderValue get request
-    setMaxIdleHTTPParsers maxHeaderSize globalAgent CloseEvent MessageEvent websocketMask websocketUnmask`,
+    setMaxIdleHTTPParsers maxHeaderSize globalAgent WebSocket CloseEvent MessageEvent websocketMask websocketUnmask`,
   http2: `connect constants createServer getDefaultSettings getPackedSettings getUnpackedSettings performServerHandshake
     Http2ServerRequest Http2ServerResponse`,
-  net: `_normalizeArgs _setSimultaneousAccepts BlockList SocketAddress connect createConnection createServer isIP isIPv4
+  net: `_normalizeArgs BlockList SocketAddress connect createConnection createServer isIP isIPv4
     isIPv6 Server Socket Stream getDefaultAutoSelectFamily setDefaultAutoSelectFamily
     getDefaultAutoSelectFamilyAttemptTimeout setDefaultAutoSelectFamilyAttemptTimeout`,
   path: paths,
@@ -73,9 +73,8 @@ const ofModules: Readonly<Record<string, string>> = {
   url: `Url parse resolve resolveObject format URL URLPattern URLSearchParams domainToASCII domainToUnicode pathToFileURL
     fileURLToPath fileURLToPathBuffer urlToHttpOptions`,
   util: `_errnoException _exceptionWithHostPort _extend aborted callbackify convertProcessSignalToExitCode debug debuglog
-    deprecate diff format formatWithOptions getCallSite getCallSites getSystemErrorMap getSystemErrorMessage
-    getSystemErrorName inherits inspect isArray isBoolean isBuffer isDate isDeepStrictEqual isError isFunction isNull
-    isNullOrUndefined isNumber isObject isPartialDeepStrictEqual isPrimitive isRegExp isString isSymbol isUndefined log
+    deprecate diff format formatWithOptions getCallSites getSystemErrorMap getSystemErrorMessage
+    getSystemErrorName inherits inspect isArray isDeepStrictEqual isPartialDeepStrictEqual
     markPromiseAsHandled parseArgs parseEnv promisify stripVTControlCharacters styleText toUSVString
     transferableAbortController transferableAbortSignal types MIMEParams MIMEType TextDecoder TextEncoder`,
   "util/types": `${typeTests} ${typedArrays}`.replace(/\w+/g, "is$&"),
@@ -95,6 +94,19 @@ const globals = `Object Function Array Number parseFloat parseInt Boolean String
   TextEncoder TextDecoder ${webStreams} Blob File performance Performance
   PerformanceEntry PerformanceMark PerformanceMeasure PerformanceObserverEntryList PerformanceResourceTiming fetch
   FormData Headers Request Response crypto Crypto CryptoKey SubtleCrypto navigator Navigator Storage localStorage gc`;
+/** The objects among these that have members with a way to the world. */
+const ofNamespaces: readonly (readonly [prefix: string, host: object, known: string])[] = [
+  ["AbortSignal.", AbortSignal, `${ofFunctions} abort any timeout`],
+  ["Atomics.", Atomics, "load store add sub and or xor exchange compareExchange isLockFree notify pause"],
+  ["Temporal.Now.", Temporal.Now, "instant timeZoneId plainDateTimeISO zonedDateTimeISO plainDateISO plainTimeISO"],
+  ["URL.", URL, `${ofFunctions} parse canParse createObjectURL revokeObjectURL`],
+  [
+    "WebAssembly.",
+    Reflect.get(globalThis, "WebAssembly"),
+    `compile validate instantiate Module Instance Table Memory Global Tag JSTag Exception CompileError LinkError
+      RuntimeError Suspending promising SuspendError`,
+  ],
+];
 const ofWebCrypto = "constructor subtle getRandomValues randomUUID";
 const ofSubtle = `constructor encrypt decrypt sign verify digest generateKey deriveKey deriveBits importKey exportKey wrapKey
   unwrapKey getPublicKey decapsulateBits decapsulateKey`;
@@ -143,6 +155,7 @@ export const sharedUnknowns = probed("the built-in modules", (): readonly Shared
       const host: object = Object(process.getBuiltinModule(name));
       return { host, prefix: `${name}.`, names: unknownMembersOf(name, host) ?? [] };
     }),
+    ...ofNamespaces.map(([prefix, host, known]) => ({ host, prefix, names: unknownAmong(host, known) })),
     { host: globalThis, prefix: "", names: ofNode },
     { host: crypto, prefix: "crypto.", names: unknownAmong(Object.getPrototypeOf(crypto), ofWebCrypto) },
     { host: subtle, prefix: "crypto.subtle.", names: unknownAmong(Object.getPrototypeOf(subtle), ofSubtle) },

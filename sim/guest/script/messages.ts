@@ -3,8 +3,11 @@
  * would reach all processes. Source: the page "Worker threads" of Node's documentation.
  */
 
-import { getEventListeners } from "node:events";
+import { getEventListeners, getMaxListeners, setMaxListeners } from "node:events";
+import worker from "node:worker_threads";
+import { check } from "../../sandbox/dry-run.ts";
 import { phases, type ScriptProcess } from "./loop/process.ts";
+import { requireString } from "./loop/timers.ts";
 
 type Listener = Parameters<EventTarget["addEventListener"]>[1];
 type Options = Parameters<EventTarget["addEventListener"]>[2];
@@ -122,9 +125,12 @@ class Receiver extends EventTarget {
 
 /** A port that was transferred has no inbox, and does nothing. */
 class MessagePort extends Receiver {
+  static readonly defaultMaxListeners = 10;
   readonly #listeners = new Map<string, Map<Callback, (event: Event) => void>>();
 
-  postMessage(value: unknown, transfers?: Transfers): void {
+  postMessage(...given: [value?: unknown, transfers?: Transfers]): void {
+    const [value, transfers] = given;
+    if (given.length === 0 || typeof (transfers ?? {}) !== "object") check(realClone, given);
     const inbox = inboxes.get(this);
     if (inbox === undefined || !inbox.owner.admits("postMessage")) return;
     const moved = listOf(transfers);
@@ -147,13 +153,14 @@ class MessagePort extends Receiver {
   }
 
   /** The first listener for messages starts the port, and keeps the process alive. */
-  override addEventListener(type: string, listener: Listener, options?: Options): void {
-    if (type === "message" && this.listenerCount(type) === 0) this.ref().start();
-    super.addEventListener(type, listener, options);
+  override addEventListener(...given: [type: string, listener: Listener, options?: Options]): void {
+    if (given[0] === "message" && this.listenerCount("message") === 0) this.ref().start();
+    super.addEventListener(...given);
   }
 
-  override removeEventListener(type: string, listener: Listener, options?: Options): void {
-    super.removeEventListener(type, listener, options);
+  override removeEventListener(...given: [type: string, listener: Listener, options?: Options]): void {
+    super.removeEventListener(...given);
+    const [type] = given;
     const inbox = inboxes.get(this);
     if (type !== "message" || this.listenerCount(type) > 0 || inbox === undefined) return;
     inbox.isStarted = false;
@@ -162,6 +169,7 @@ class MessagePort extends Receiver {
 
   /** Such a callback gets the value of a message, and not its event. */
   on(type: string, callback: Callback, once = false): this {
+    if (!isListener(callback)) return this;
     const ofType = this.#listeners.get(type) ?? new Map();
     const listener = (event: Event): void => {
       if (once) this.off(type, callback);
@@ -178,6 +186,7 @@ class MessagePort extends Receiver {
   }
 
   off(type: string, callback: Callback): this {
+    if (!isListener(callback)) return this;
     const listener = this.#listeners.get(type)?.get(callback);
     this.#listeners.get(type)?.delete(callback);
     if (listener !== undefined) this.removeEventListener(type, listener);
@@ -200,9 +209,34 @@ class MessagePort extends Receiver {
     return this;
   }
 
+  emit(type: string, value?: unknown): boolean {
+    requireString(type);
+    const hasListeners = this.listenerCount(type) > 0;
+    this.dispatchEvent(Object.defineProperty(new MessageEvent(type), "data", { value }));
+    return hasListeners;
+  }
+
+  eventNames(): string[] {
+    return [...new Set(["message", ...this.#listeners.keys()])].filter((type) => this.listenerCount(type) > 0);
+  }
+
+  setMaxListeners(count: number): void {
+    setMaxListeners(count, this);
+  }
+
+  getMaxListeners(): number {
+    return getMaxListeners(this);
+  }
+
   listenerCount(type: string): number {
     return getEventListeners(this, type).length;
   }
+}
+
+/** Node throws its error for a value of a wrong type, and ignores an empty one. */
+function isListener(given: Callback): boolean {
+  new EventTarget().removeEventListener("any", given);
+  return Boolean(given);
 }
 
 const listOf = (given?: Transfers): object[] => [
@@ -251,6 +285,9 @@ function replaced(value: unknown, results: Map<unknown, unknown>): unknown {
   return value;
 }
 
+/** Only a channel makes ports. Node's constructor throws the error. */
+const ShownPort = new Proxy(MessagePort, { construct: () => Reflect.construct(worker.MessagePort, []) });
+
 /** Returns the classes for the globals and for node:worker_threads. */
 export function channelsOf(owner: ScriptProcess): object {
   const open = new Set<BroadcastChannel>();
@@ -271,17 +308,19 @@ export function channelsOf(owner: ScriptProcess): object {
   class BroadcastChannel extends Receiver {
     readonly name: string;
 
-    constructor(name: unknown) {
+    constructor(...given: [name?: unknown]) {
       super();
-      this.name = `${name}`;
+      if (given.length === 0) Reflect.construct(worker.BroadcastChannel, []);
+      this.name = `${given[0]}`;
       inboxes.set(this, Object.assign(new Inbox(owner), { target: this, isStarted: true }));
       open.add(this.ref());
     }
 
-    postMessage(value: unknown): void {
+    postMessage(...given: [value?: unknown]): void {
+      if (given.length === 0) check(realClone, given);
       if (!open.has(this)) throw new DOMException("BroadcastChannel is closed.", "InvalidStateError");
       if (!owner.admits("postMessage")) return;
-      const { data } = copyOf(value, []);
+      const { data } = copyOf(given[0], []);
       for (const other of open)
         if (other !== this && other.name === this.name) inboxes.get(other)?.push(copyOf(data, []));
     }
@@ -292,7 +331,7 @@ export function channelsOf(owner: ScriptProcess): object {
     }
   }
 
-  return { MessageChannel, MessagePort, BroadcastChannel };
+  return { MessageChannel, MessagePort: ShownPort, BroadcastChannel };
 }
 
 /** The global `structuredClone`. Node's own function does not know these ports. */
@@ -305,6 +344,7 @@ export function cloneWithPorts(...given: Parameters<typeof structuredClone>): un
 
 /** As that of node:worker_threads. */
 export function receiveMessageOnPort(port: object): { readonly message: unknown } | undefined {
+  if (!(port instanceof Receiver)) check(worker.receiveMessageOnPort, [port]);
   const messages = inboxes.get(port)?.messages ?? [];
   const next = messages[0] === closing ? undefined : messages.shift();
   return next && { message: next.data };

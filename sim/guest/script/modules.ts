@@ -5,16 +5,18 @@
 import { AsyncLocalStorage, AsyncResource } from "node:async_hooks";
 import dns from "node:dns";
 import { Agent } from "node:http";
-import { builtinModules, isBuiltin } from "node:module";
+import { constants, enableCompileCache, flushCompileCache, isBuiltin } from "node:module";
+import { getPriority } from "node:os";
 import process from "node:process";
 import { promisify } from "node:util";
+import { check } from "../../sandbox/dry-run.ts";
 import { ipText } from "../machine/net/addresses.ts";
 import { childProcessesOf } from "./child-processes.ts";
 import { heapParts } from "./diagnostics.ts";
 import { copyFunctions, cp } from "./files/copies.ts";
 import { directoryFunctions, opendir } from "./files/directories.ts";
 import { userId } from "./files/functions.ts";
-import { readFile } from "./files/read-file.ts";
+import { blobFunctions, readFile } from "./files/read-file.ts";
 import { fileWatchersOf } from "./files/watch-file.ts";
 import { unknownMembersOf } from "./known-members.ts";
 import type { ScriptProcess } from "./loop/process.ts";
@@ -27,19 +29,22 @@ import { picked, refusalOf, refusing, standInsOf } from "./refusals.ts";
 
 /** Of the modules that known-members.ts does not list, only these parts are Node's own. */
 const harmless: Readonly<Record<string, string>> = {
-  diagnostics_channel: "channel tracingChannel hasSubscribers subscribe unsubscribe Channel",
+  diagnostics_channel:
+    "channel tracingChannel boundedChannel hasSubscribers subscribe unsubscribe Channel BoundedChannel",
+  module: "builtinModules isBuiltin SourceMap",
   os: "EOL devNull endianness arch machine",
-  perf_hooks: "createHistogram",
+  perf_hooks: "createHistogram Performance PerformanceEntry PerformanceMeasure PerformanceObserverEntryList",
   v8: "startupSnapshot serialize deserialize Serializer Deserializer DefaultSerializer DefaultDeserializer",
-  worker_threads: "markAsUncloneable markAsUntransferable",
+  worker_threads: "markAsUncloneable markAsUntransferable isMarkedAsUntransferable",
 };
 
-/** What a process also has among its globals. */
+/** What the modules share with other parts of the process. */
 interface Parts {
-  readonly requireAt: (place: string | URL) => unknown;
   readonly timers: Timers;
-  readonly channels: object;
-  readonly monitors: object;
+  /** A module that has a member with one of these names gets that one. */
+  readonly globals: object;
+  /** Further members, by the name of the module. */
+  readonly ofModules: Readonly<Record<string, object>>;
 }
 
 /** Each module is made at its first import, which must happen while its process runs. */
@@ -58,6 +63,7 @@ export class Modules {
 
   /** As `process.getBuiltinModule`. */
   readonly builtIn = (specifier: string): unknown => {
+    if (typeof specifier !== "string") check(process.getBuiltinModule, [specifier]);
     if (!isBuiltin(specifier)) return undefined;
     const name = specifier.replace(/^node:/, "");
     if (!this.#loaded.has(name)) this.#loaded.set(name, this.#make(name));
@@ -67,15 +73,18 @@ export class Modules {
   #make(name: string): unknown {
     if (name === "process" || name === "console") return Reflect.get(globalThis, name);
     const real: object = Object(this.#outside(() => process.getBuiltinModule(`node:${name}`)));
+    const { globals, ofModules } = this.#parts;
+    const shared = Object.entries(globals).filter(([key]) => Object.hasOwn(real, key));
+    const parts = { ...Object.fromEntries(shared), ...ofModules[name], ...this.#ownPartsOf(name) };
     const unknown = unknownMembersOf(name, real);
-    if (unknown === undefined)
-      return refusing(this.#owner, name, real, { ...picked(real, harmless[name] ?? ""), ...this.#ownPartsOf(name) });
+    if (unknown === undefined) {
+      const base = typeof real === "function" ? refusalOf(this.#owner, name) : {};
+      if (typeof base === "function") refusing(this.#owner, name, Reflect.get(real, "prototype") ?? {}, base.prototype);
+      return refusing(this.#owner, name, real, Object.assign(base, picked(real, harmless[name] ?? ""), parts));
+    }
     // The process sees its own stand-ins in such a module.
     if (typeof real === "function") return real;
-    const own = {
-      ...this.#outside(() => standInsOf(this.#owner, `${name}.`, real, unknown)),
-      ...this.#ownPartsOf(name),
-    };
+    const own = { ...this.#outside(() => standInsOf(this.#owner, `${name}.`, real, unknown)), ...parts };
     // A package that patches this copy changes no other process.
     return Object.create(Object.prototype, {
       // This leaves out the members whose keys are symbols.
@@ -86,7 +95,7 @@ export class Modules {
 
   #ownPartsOf(name: string): object | undefined {
     const owner = this.#owner;
-    const { timers, channels, monitors } = this.#parts;
+    const { timers } = this.#parts;
     const { functions, promises } = timers;
     const shared = new Map<unknown, unknown>();
     const makers: Record<string, () => object> = {
@@ -100,6 +109,7 @@ export class Modules {
         promises: this.builtIn("fs/promises"),
         ...copyFunctions,
         ...directoryFunctions,
+        ...blobFunctions,
         ...fileWatchersOf(timers),
       }),
       "fs/promises": () => ({ cp, opendir }),
@@ -110,21 +120,31 @@ export class Modules {
           createConnection = refusalOf(owner, "TLS");
         },
       }),
-      module: () => ({ builtinModules, isBuiltin, createRequire: this.#parts.requireAt }),
+      // The thread keeps the compiled files itself.
+      module: () => ({
+        enableCompileCache(given: unknown = ""): object {
+          if (typeof given !== "string" && (typeof given !== "object" || given === null))
+            check(enableCompileCache, [given]);
+          return { status: constants.compileCacheStatus.DISABLED };
+        },
+        flushCompileCache: (given: unknown = false) =>
+          void (typeof given === "boolean" || check(flushCompileCache, [given])),
+        getCompileCacheDir: () => undefined,
+      }),
       inspector: () => ({ url: () => undefined }),
       os: () => systemOf(owner),
-      perf_hooks: () => ({ performance, ...picked(performance, "eventLoopUtilization"), ...monitors }),
       timers: () => ({ ...functions, promises }),
       "timers/promises": () => promises,
       tty: () => ({ isatty: () => false }),
       v8: () => heapParts,
       worker_threads: () => ({
-        ...channels,
         receiveMessageOnPort,
         getEnvironmentData: (key: unknown) => shared.get(key),
         setEnvironmentData: (key: unknown, value: unknown) => void shared.set(key, value),
         isMainThread: true,
         threadId: 0,
+        threadName: "",
+        resourceLimits: {},
         parentPort: null,
         workerData: null,
       }),
@@ -153,7 +173,8 @@ function systemOf({ machine: { name, ip, clock } }: ScriptProcess): object {
     type: () => "Linux",
     release: () => "6.1.0",
     version: () => "#1 SMP",
-    getPriority: () => 0,
+    // Node throws its error for any other value.
+    getPriority: (pid: number = 0) => (Number.isInteger(pid) && pid >= 0 && pid < 2 ** 31 ? 0 : getPriority(pid)),
     tmpdir: () => "/tmp",
     homedir: () => "/data",
     userInfo: () => ({ uid: userId, gid: userId, username: "node", homedir: "/data", shell: null }),

@@ -6,6 +6,7 @@
  * changes are swapped in before each of its callbacks, and out after it.
  */
 
+import { processView } from "./shared-methods.ts";
 import { watched } from "./shared-objects.ts";
 
 type Key = string | symbol;
@@ -42,6 +43,7 @@ export class OwnProperties {
   show(view: View | undefined): void {
     if (this.#current !== undefined) swap(this.#current);
     this.#current = view;
+    processView.isShown = view !== undefined;
     if (view !== undefined) swap(view);
   }
 

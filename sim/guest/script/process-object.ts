@@ -11,15 +11,19 @@ import real from "node:process";
 import { Readable, Writable } from "node:stream";
 import { inspect, parseEnv } from "node:util";
 import { sdkVariablesOf } from "../../../scenarios/drive/sdk-output.ts";
+import { check, checked } from "../../sandbox/dry-run.ts";
+import { replace } from "../../sandbox/replace.ts";
 import { sdkDirectory } from "../native/files/file-system.ts";
 import { missingBinding, missingLibrary } from "./absences.ts";
 import type { clocksOf } from "./clocks.ts";
 import { memory } from "./diagnostics.ts";
+import { checkPath } from "./files/arguments.ts";
 import { Failure, type FileCalls } from "./files/file-calls.ts";
 import { userId } from "./files/functions.ts";
+import { isUsualSetting } from "./locale.ts";
 import { ended, type Lifecycle, phases, type ScriptProcess } from "./loop/process.ts";
 import { fileErrorOf } from "./loop/system-errors.ts";
-import { requireCallback } from "./loop/timers.ts";
+import { requireCallback, requireString } from "./loop/timers.ts";
 import { picked, refusing } from "./refusals.ts";
 
 /** What `process` is made of. */
@@ -29,10 +33,15 @@ export interface ProcessParts {
   readonly variables: ReadonlyMap<string, string>;
   readonly clocks: ReturnType<typeof clocksOf>;
   readonly files: FileCalls;
+  readonly mainModule: () => unknown;
   readonly getBuiltinModule: (name: string) => unknown;
 }
 
+const [realConsole, { emitWarning }, { chmodSync }] = [console, real, fs];
 const exitCodes = { uncaught: 1, handlerFailed: 7, unsettledAwait: 13, abort: 134 } as const;
+/** They exist only in some processes, or come from an option of Node. */
+const rareMembers =
+  "send disconnect channel connected noDeprecation throwDeprecation traceDeprecation noProcessWarnings traceProcessWarnings";
 /** A tick costs far less than a system call. */
 const tickEvents = 0.05;
 
@@ -50,8 +59,12 @@ export class ProcessObject implements Lifecycle {
   constructor(owner: ScriptProcess, parts: ProcessParts) {
     this.#owner = owner;
     const streams = { stdout: outputOf(owner, 1), stderr: outputOf(owner, 2) };
-    this.console = consoleOf(streams, parts.clocks.performance.now);
+    this.console = refusing(owner, "console", realConsole, consoleOf(streams));
     const own = Object.assign(new EventEmitter(), streams, factsOf(owner, parts), this.#functionsOf(parts));
+    Object.defineProperties(own, {
+      exitCode: exitCodeProperty(),
+      mainModule: { get: parts.mainModule, set: () => undefined },
+    });
     this.process = refusing(owner, "process", real, own);
   }
 
@@ -77,9 +90,12 @@ export class ProcessObject implements Lifecycle {
         owner.exit(exitCodes.abort);
         throw ended;
       },
-      kill: (pid: number, signal: string | number = "SIGTERM"): true => {
-        const number = typeof signal === "number" ? signal : Reflect.get(constants.signals, signal);
-        if (pid !== Reflect.get(this.process, "pid"))
+      kill: (pid: number, signal?: string | number): true => {
+        const number = Number.isInteger(signal) ? signal : Reflect.get(constants.signals, signal || "SIGTERM");
+        // Node throws its error for these, and sends no signal.
+        if (Number(pid) !== (pid | 0) || number === undefined)
+          check(real.kill, [pid, number === undefined ? String(signal) : "unknown"]);
+        if (Number(pid) !== Reflect.get(this.process, "pid"))
           throw Object.assign(new Error("kill ESRCH"), {
             errno: -constants.errno.ESRCH,
             code: "ESRCH",
@@ -89,14 +105,14 @@ export class ProcessObject implements Lifecycle {
         else if (number !== 0) this.onSignal(number);
         return true;
       },
-      emitWarning: (given: string | Error, how?: string | { type?: string; code?: string }, code?: string): void => {
-        const { type: name = "Warning", ...more } = typeof how === "object" ? how : { type: how, code };
-        const warning = typeof given === "string" ? Object.assign(new Error(given), { name }, more) : given;
+      emitWarning: (...given: unknown[]): void => {
+        const warning = warningOf(given);
         this.console.error(`(node) ${warning}`);
         real.nextTick(() => owner.guard(() => this.process.emit("warning", warning)));
       },
       cwd: (): string => files.directory,
       chdir(path: string): void {
+        requireString(path);
         try {
           files.directory = files.realPathOf(`${path}/`);
         } catch (thrown) {
@@ -105,6 +121,8 @@ export class ProcessObject implements Lifecycle {
       },
       umask(mask: number | string = files.umask): number {
         const before = files.umask;
+        const isRight = typeof mask === "string" ? /^[0-7]+$/.test(mask) : Number.isInteger(mask) && mask >= 0;
+        if (!isRight) check(chmodSync, ["", mask]);
         files.umask = typeof mask === "string" ? Number.parseInt(mask, 8) : mask;
         return before;
       },
@@ -134,7 +152,8 @@ export class ProcessObject implements Lifecycle {
       this.#isLoading = true;
       try {
         if (isModule) await undefined;
-        checkTimeZone(this.#owner, Reflect.get(this.process, "env").TZ);
+        for (const [name, value] of Object.entries<string>(Reflect.get(this.process, "env")))
+          checkSetting(this.#owner, name, value);
         await evaluate();
       } catch (thrown) {
         this.#owner.fail(thrown);
@@ -191,23 +210,25 @@ function factsOf(owner: ScriptProcess, { words, variables, clocks, files }: Proc
     ...sdkVariablesOf(sdkDirectory),
     ...Object.fromEntries(variables),
   };
+  const noUsage = () => ({ user: 0, system: 0 });
   const id = (): number => userId;
   return {
-    ...picked(real, "version versions release features config allowedNodeEnvironmentFlags"),
+    ...picked(real, "version versions release features config allowedNodeEnvironmentFlags ref unref"),
     ...picked(clocks, "hrtime uptime"),
-    // These exist only in some processes, and programs ask for them.
-    ...Object.fromEntries(["exitCode", "send", "channel", "connected", "mainModule"].map((it) => [it, undefined])),
+    ...Object.fromEntries(rareMembers.split(" ").map((it) => [it, undefined])),
     [Symbol.toStringTag]: "process",
     argv: ["node", ...words],
     argv0: "node",
     execPath: "node",
     execArgv: [],
     title: "node",
+    debugPort: 9_229,
+    sourceMapsEnabled: true,
     platform: "linux",
     env: new Proxy(environment, {
       set(target, name, value) {
-        if (name === "TZ") checkTimeZone(owner, String(value));
-        return Reflect.set(target, name, String(value));
+        if (name === "TZ") checkSetting(owner, name, String(value));
+        return Reflect.set(target, name, `${value}`);
       },
     }),
     pid: 2 + launch.random.fork("pid").below(4_000_000),
@@ -216,33 +237,63 @@ function factsOf(owner: ScriptProcess, { words, variables, clocks, files }: Proc
     geteuid: id,
     getgid: id,
     getegid: id,
-    stdin: Object.assign(Readable.from([]), { fd: 0 }),
+    stdin: Object.assign(Readable.from([]), { fd: 0, ref: () => undefined, unref: () => undefined }),
     memoryUsage: Object.assign(() => ({ ...memory }), { rss: () => memory.rss }),
     resourceUsage: () => Object.fromEntries(Object.keys(real.resourceUsage()).map((name) => [name, 0])),
-    cpuUsage: () => ({ user: 0, system: 0 }),
+    cpuUsage: checked(real.cpuUsage, noUsage),
+    threadCpuUsage: checked(real.threadCpuUsage, noUsage),
     // The loaders of addons ask it for the C library.
     report: refusing(owner, "process.report", real.report, {
-      getReport: () => ({ header: { glibcVersionRuntime: "2.36" }, sharedObjects: [] }),
+      getReport(error: unknown = {}): object {
+        if (typeof error !== "object" || error === null) check(real.report.getReport, [error]);
+        return { header: { glibcVersionRuntime: "2.36" }, sharedObjects: [] };
+      },
     }),
     getActiveResourcesInfo: () => [],
     _getActiveHandles: () => [],
     _getActiveRequests: () => [],
     getgroups: () => [userId],
     hasUncaughtExceptionCaptureCallback: () => false,
-    loadEnvFile(path: string | URL = ".env"): void {
-      Object.assign(environment, { ...parseEnv(fs.readFileSync(path, "utf8")), ...environment });
+    loadEnvFile(path?: string | URL): void {
+      checkPath(path ?? ".env");
+      Object.assign(environment, { ...parseEnv(fs.readFileSync(path ?? ".env", "utf8")), ...environment });
     },
     constrainedMemory: () => 0,
     availableMemory: () => 2 ** 31,
-    setSourceMapsEnabled: () => undefined,
+    setSourceMapsEnabled: (isOn: unknown) =>
+      void (typeof isOn === "boolean" || check(real.setSourceMapsEnabled, [isOn])),
   };
 }
 
-/** All processes have the time zone of their thread. */
-function checkTimeZone(owner: ScriptProcess, wanted: string | undefined): void {
-  if (wanted === undefined || [real.env["TZ"], Intl.DateTimeFormat().resolvedOptions().timeZone].includes(wanted))
-    return;
-  owner.refuse(`has a time zone of its own (run Faultline with TZ=${wanted})`);
+function checkSetting(owner: ScriptProcess, name: string, value: string): void {
+  if (!isUsualSetting(name, value)) owner.refuse(`has a time zone or a locale of its own (${name}=${value})`);
+}
+
+/** The real property checks each value, and converts it. */
+function exitCodeProperty(): PropertyDescriptor {
+  let code: unknown;
+  const set = (given: typeof real.exitCode): void => {
+    const before = real.exitCode;
+    real.exitCode = given;
+    [code, real.exitCode] = [real.exitCode, before];
+  };
+  return { get: () => code, set, enumerable: true };
+}
+
+/** Node's own function makes the warning, and passes it to `nextTick`. */
+function warningOf(given: readonly unknown[]): unknown {
+  let warning: unknown;
+  const restore = replace(real, {
+    nextTick: (_emit: unknown, made: unknown) => (warning = made),
+    noDeprecation: false,
+    throwDeprecation: false,
+  });
+  try {
+    check(emitWarning, given);
+  } finally {
+    restore();
+  }
+  return warning;
 }
 
 function outputOf(owner: ScriptProcess, fd: number): Writable {
@@ -262,14 +313,13 @@ function outputOf(owner: ScriptProcess, fd: number): Writable {
   });
 }
 
-/** Node's own `console.time` reads the real clock. */
-function consoleOf(streams: { stdout: Writable; stderr: Writable }, nowMs: () => number): Console {
-  const own = new Console({ ...streams, ignoreErrors: false, colorMode: false });
-  const starts = new Map<string, number>();
-  const timeLog = (label = "default", ...values: unknown[]): void =>
-    own.log("%s: %sms", label, (nowMs() - (starts.get(label) ?? Number.NaN)).toFixed(3), ...values);
-  const time = (label = "default"): void => void starts.set(label, nowMs());
-  return Object.assign(own, { Console, time, timeLog, timeEnd: timeLog });
+/** The functions for a debugger do nothing. */
+function consoleOf(streams: { stdout: Writable; stderr: Writable }): Console {
+  const ignore = (): void => undefined;
+  return Object.assign(new Console({ ...streams, ignoreErrors: false }), {
+    ...{ Console, profile: ignore, profileEnd: ignore, timeStamp: ignore },
+    createTask: () => ({ run: (work: () => unknown) => work() }),
+  });
 }
 
 /** The last words of Node after an uncaught error, in the form that the checks of logs know. */

@@ -5,8 +5,11 @@
 import { readFileSync } from "node:fs";
 import inspector from "node:inspector";
 import { isBuiltin } from "node:module";
+import { join } from "node:path";
+import { getCallSites } from "node:util";
 import { compileFunction } from "node:vm";
 import type { NodeScript } from "../../../scenarios/store/node-script.ts";
+import { check } from "../../sandbox/dry-run.ts";
 import { ownPlaceOf, placesOf } from "../../sandbox/escapes.ts";
 import { type Compiler, compileModule, unlessBroken } from "./loader/compile-module.ts";
 import { CompiledFile } from "./loader/compiled-file.ts";
@@ -101,6 +104,19 @@ export class ScriptProgram {
     const isOfNode = typeof code === "string" && code.startsWith("ERR_");
     return [isOfNode ? title.replace(/^\w+(?=:)/, `$& [${code}]`) : title, ...own].join("\n    at ");
   };
+
+  /** As `util.getCallSites`, with the same frames as a stack. */
+  readonly callSites = (...given: unknown[]): readonly object[] => {
+    check(getCallSites, given);
+    const sites = getCallSites(200).filter(({ scriptName }) => this.#files.has(scriptName));
+    return sites.slice(0, typeof given[0] === "number" ? given[0] : 10).map((site) => ({ ...site, scriptId: "0" }));
+  };
+
+  /** The package.json of the package to which that file belongs. */
+  manifestOf(path: string, outside: Outside): string | undefined {
+    const folder = outside(() => this.#compiler.around.manifestOf(path))?.folder;
+    return folder && join(folder, "package.json");
+  }
 
   /** The innermost place of the running code, and the place in the user's own files that has led there. */
   get caller(): string | undefined {

@@ -20,17 +20,37 @@ export function refusalOf(owner: ScriptProcess, name: string): () => never {
   };
 }
 
+/** It has no value, because that of a replaced member would keep its run in memory. */
+type Member = readonly [name: string, kind: { readonly isAccessor: boolean; readonly enumerable: boolean }];
+
+const members = new WeakMap<object, readonly Member[]>();
+const roots: readonly unknown[] = [null, Object.prototype, Function.prototype];
+
+/** All that have a name, also those that are inherited or not enumerable. */
+function membersOf(real: object): readonly Member[] {
+  const known = members.get(real);
+  if (known !== undefined || roots.includes(real)) return known ?? [];
+  const own = Object.entries(Object.getOwnPropertyDescriptors(real)).map(
+    ([name, { get, enumerable = false }]): Member => [name, { isAccessor: get !== undefined, enumerable }],
+  );
+  const all = [...new Map([...membersOf(Object.getPrototypeOf(real)), ...own])];
+  members.set(real, all);
+  return all;
+}
+
 /**
- * Returns an object with the properties of `real`. Packages import much that they never call, so only a call is refused.
+ * Gives the object each member of `real` that it lacks. Packages import much that they never call, so only a use is refused.
  *
- * @param own the properties that work
+ * @param own has the members that work
  */
 export function refusing<Own extends object>(owner: ScriptProcess, name: string, real: object, own: Own): Own {
-  for (const key in real) {
+  for (const [key, { isAccessor, enumerable }] of membersOf(real)) {
     if (key in own) continue;
-    const { value, get } = Reflect.getOwnPropertyDescriptor(real, key) ?? { value: Reflect.get(real, key) };
-    const isData = get === undefined && (Object(value) !== value || key === "constants");
-    Reflect.set(own, key, isData ? value : standInOf(owner, `${name}.${key}`, value));
+    const value: unknown = isAccessor ? undefined : Reflect.get(real, key);
+    const isData = !isAccessor && (Object(value) !== value || key === "constants");
+    const member = isData ? value : standInOf(owner, `${name}.${key}`, value);
+    if (enumerable) Reflect.set(own, key, member);
+    else Reflect.defineProperty(own, key, { value: member, writable: true, configurable: true });
   }
   return own;
 }
@@ -39,32 +59,32 @@ export function refusing<Own extends object>(owner: ScriptProcess, name: string,
 export const standInsOf = (owner: ScriptProcess, prefix: string, real: object, names: readonly string[]): object =>
   Object.fromEntries(names.map((key) => [key, standInOf(owner, prefix + key, Reflect.get(real, key))]));
 
-function standInOf(owner: ScriptProcess, name: string, real: unknown): unknown {
+/** That of a class also has the static members, and the methods of its instances. */
+function standInOf(owner: ScriptProcess, name: string, real: unknown): object {
   const refusal = refusalOf(owner, name);
   if (typeof real !== "function") return objectStandIn(refusal);
-  const isStatic = (key: string): boolean =>
-    !(key in refusal) && typeof Reflect.getOwnPropertyDescriptor(real, key)?.value === "function";
-  return Object.assign(
-    refusal,
-    Object.fromEntries(
-      Object.getOwnPropertyNames(real)
-        .filter(isStatic)
-        .map((key) => [key, refusal]),
-    ),
-  );
+  const fill = (own: object, from: object): void => {
+    for (const [key, { isAccessor }] of membersOf(from)) {
+      const value: unknown = isAccessor ? refusal : Reflect.get(from, key);
+      if (!(key in own)) Reflect.set(own, key, Object(value) === value ? refusal : value);
+    }
+  };
+  fill(refusal, real);
+  if (real.prototype !== undefined) fill(refusal.prototype, real.prototype);
+  return refusal;
 }
 
-/** Each member of the object is again such an object, so that a call or a loop is refused at any depth. */
+/** Each member of the object is again such an object, so that a call, a loop or a conversion is refused at any depth. */
 function objectStandIn(refusal: () => never): object {
   const isUse = (key: string | symbol) =>
-    typeof key === "string" || key === Symbol.iterator || key === Symbol.asyncIterator;
+    typeof key === "string" || key === Symbol.iterator || key === Symbol.asyncIterator || key === Symbol.toPrimitive;
   const standIn: object = new Proxy(refusal, {
     get: (target, key) => Reflect.get(target, key) ?? (isUse(key) ? standIn : undefined),
   });
   return standIn;
 }
 
-/** Returns these properties of the object, as far as this release of Node has them. @param names separated by spaces */
+/** Returns these properties of the object. @param names separated by spaces */
 export const picked = (real: object, names: string): Record<string, unknown> =>
   Object.fromEntries(names.split(" ").flatMap((name) => (name in real ? [[name, Reflect.get(real, name)]] : [])));
 
@@ -73,7 +93,7 @@ const simulatedResources = new Set(
   [
     "TickObject Microtask Immediate ZLIB HTTPINCOMINGMESSAGE HTTPCLIENTREQUEST BLOBREADER",
     "CHECKPRIMEREQUEST CIPHERREQUEST DERIVEBITSREQUEST HASHREQUEST KEYEXPORTREQUEST PBKDF2REQUEST SCRYPTREQUEST",
-    "SIGNREQUEST VERIFYREQUEST HTTP2SESSION HTTP2STREAM HTTP2PING HTTP2SETTINGS JSSTREAM WRITEWRAP SHUTDOWNWRAP",
+    "ARGON2REQUEST SIGNREQUEST VERIFYREQUEST HTTP2SESSION HTTP2STREAM HTTP2PING HTTP2SETTINGS JSSTREAM WRITEWRAP SHUTDOWNWRAP",
   ].flatMap((line) => line.split(" ")),
 );
 

@@ -41,7 +41,6 @@ const defaultsAsObject = new Proxy(defaults, {
 });
 
 const arrayIterator: object = Object.getPrototypeOf([].values());
-const iterator: object = Object.getPrototypeOf(arrayIterator);
 const asyncGenerator: object = Object.getPrototypeOf(async function* () {}).prototype;
 
 const classes = [
@@ -50,19 +49,17 @@ const classes = [
   [ArrayBuffer, Uint8Array, Buffer, URL, URLSearchParams, EventEmitter, EventTarget, net.Socket, net.Server],
   [stream.Stream, stream.Readable, stream.Writable, stream.Duplex, stream.Transform, stream.PassThrough],
   [http.Agent, http.Server, http.ClientRequest, http.IncomingMessage, http.OutgoingMessage, http.ServerResponse],
-  [http2.Http2ServerRequest, http2.Http2ServerResponse],
+  [http2.Http2ServerRequest, http2.Http2ServerResponse, Iterator],
 ].flat();
 
 /** Each with its name. */
 export const watched: ReadonlyMap<object, string> = new Map<object, string>([
   ...Object.entries({ globalThis, Math, JSON, Reflect, Date: ScriptDate }).map(([name, host]) => [host, name] as const),
   [arrayIterator, "the prototype of an array's iterator"],
-  [iterator, "Iterator.prototype"],
-  // Node 20 has no such class.
-  ...(iterator.constructor === Object ? [] : [[iterator.constructor, "Iterator"] as const]),
   [Object.getPrototypeOf(asyncGenerator), "AsyncIterator.prototype"],
   [defaultsAsObject, "Node's defaults"],
   [inspect.defaultOptions, "inspect.defaultOptions"],
+  [http.METHODS, "http.METHODS"],
   [http.STATUS_CODES, "http.STATUS_CODES"],
   ...classes.flatMap((type) => [[type, type.name] as const, [type.prototype, `${type.name}.prototype`] as const]),
 ]);

@@ -80,12 +80,12 @@ const cases: Record<string, Case> = {
       Function("return process")() === process, process.getBuiltinModule("os").hostname());`,
     expected: { lines: ["2026 2026 true true lone"], code: 0 },
   },
-  "an id of version 7 and the navigator are simulated, where Node has them": {
-    source: `const id = require("crypto").randomUUIDv7?.();
-      console.log(id === undefined || Math.abs(parseInt(id.replace("-", "").slice(0, 12), 16) - Date.now()) < 2,
-        id === undefined || /^[\\da-f]{8}-[\\da-f]{4}-7[\\da-f]{3}-[89ab][\\da-f]{3}-[\\da-f]{12}$/.test(id),
-        globalThis.navigator?.hardwareConcurrency ?? 1,
-        Math.abs((globalThis.Temporal?.Now.instant().epochMilliseconds ?? Date.now()) - Date.now()) < 2);`,
+  "an id of version 7 and the navigator are simulated": {
+    source: `const id = require("crypto").randomUUIDv7();
+      console.log(Math.abs(parseInt(id.replace("-", "").slice(0, 12), 16) - Date.now()) < 2,
+        /^[\\da-f]{8}-[\\da-f]{4}-7[\\da-f]{3}-[89ab][\\da-f]{3}-[\\da-f]{12}$/.test(id),
+        navigator.hardwareConcurrency,
+        Math.abs(Temporal.Now.instant().epochMilliseconds - Date.now()) < 2);`,
     expected: { lines: ["true true 1 true"], code: 0 },
   },
   "a package can name its resources as Node names its jobs": {
@@ -139,6 +139,19 @@ const cases: Record<string, Case> = {
   "the same for a stream": refused(`require("crypto").createSign("sha256").sign(${ecKey})`, "signs .*"),
   "a random padding": refused('await crypto.subtle.encrypt({ name: "RSA-OAEP" })', "signs .*"),
   "a time zone": refused('process.env.TZ = "Antarctica/Troll"', "has a time zone .*"),
+  "WebAssembly from a stream": refused(
+    'WebAssembly.compileStreaming(new Response(""))',
+    "uses WebAssembly.compileStreaming",
+  ),
+  "WebAssembly as a module": refused('await import("./empty.wasm")', "imports WebAssembly .*"),
+  "a method of a refused class": refused('require("tls").TLSSocket.prototype.connect()', "uses tls.TLSSocket"),
+  "a member that is not enumerable": refused("performance.nodeTiming.loopStart + 1", "uses performance.nodeTiming"),
+  "memory and ids do not come from an earlier start": twice(
+    `const buffers = [Buffer.allocUnsafe(100), Buffer.allocUnsafeSlow(5000), Buffer.from("ab")];
+     console.log(buffers.map((it) => it.byteOffset + new Uint8Array(it.buffer).reduce((a, b) => a + b)).join(), new (require("async_hooks").AsyncResource)("a").asyncId());
+     for (const it of buffers) new Uint8Array(it.buffer).fill(1);`,
+    ["8,0,203 2", "8,0,203 2"],
+  ),
   "a late change of a prototype gives no verdict": {
     source: "setTimeout(() => { Map.prototype.count = 1; });",
     expected: { lines: [], code: 0, obstacle: expect.stringContaining("has changed Map.prototype.count") },
@@ -247,6 +260,7 @@ const cases: Record<string, Case> = {
 
 const folder = mkdtempSync(join(tmpdir(), "faultline-script-"));
 afterAll(() => rmSync(folder, { recursive: true }));
+writeFileSync(join(folder, "empty.wasm"), "\0asm\x01\0\0\0");
 const tasks = Object.values(cases).map(({ source, expected: _, ...how }, at) => {
   const file = join(folder, `case-${at}.mts`);
   writeFileSync(

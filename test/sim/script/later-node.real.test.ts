@@ -44,7 +44,7 @@ const tasks = sources.map((source, at) => {
 describe.each(nodePrograms)("%s with unknown members", (node) => {
   let results: readonly LoneResult[] = [];
   beforeAll(async () => {
-    results = await runLone(node, tasks, join(import.meta.dirname, "later-node.mjs"));
+    results = await runLone(node, tasks, { preload: join(import.meta.dirname, "later-node.mjs") });
   });
 
   test.each(uses.map(([call, name], at) => ({ call, name, at })))("$call is refused", ({ name, at }) => {

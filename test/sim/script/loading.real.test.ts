@@ -4,7 +4,6 @@
 
 import { spawnSync } from "node:child_process";
 import { mkdirSync, mkdtempSync, realpathSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
-import nodeModule from "node:module";
 import { tmpdir } from "node:os";
 import { basename, dirname, join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
@@ -74,8 +73,7 @@ test.each(typed)("in a real process, $name", async ({ file, lines }) => {
   expect(linesOf(process.execPath, await compiled(file))).toEqual(lines);
 });
 
-// Without that hook, Node cannot load TypeScript either.
-test.runIf("registerHooks" in nodeModule)("a real process gets no second instance of a file", async () => {
+test("a real process gets no second instance of a file", async () => {
   const { stderr } = spawnSync(process.execPath, [await compiled(written(withMigration))], { encoding: "utf8" });
   expect(stderr).toMatch(/tables.ts is loaded by a computed name.*dist\/main.js/);
 });

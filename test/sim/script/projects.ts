@@ -19,6 +19,20 @@ export const plainProjects: Readonly<Record<string, Files>> = {
     "plugins/b.cjs": 'require("../state.js").names.push(require("../data").b);',
     "data.json": '{ "b": "from JSON" }',
   },
+  "an import of JSON needs its attribute, and no other module takes one": {
+    "main.mjs": `import data from "./data.json" with { type: "json" }; console.log(data);
+      for (const [name, type] of [["data.json"], ["data.json", "json"], ["data.json", "css"], ["bare.mjs"], ["empty.mjs", "json"]])
+        console.log(await import("./" + name, type && { with: { type } }).then(() => "works", (error) => error.code));`,
+    "bare.mjs": 'import data from "./data.json";',
+    "empty.mjs": "",
+    "data.json": "[1]",
+  },
+  "the text of a function has no helper of the compiler, and hidden names stay": {
+    "main.mjs": `import hidden, { outer } from "./hidden.mjs";
+      function plain() { function inner() {} using nothing = null; return inner.name; }
+      console.log(/__/.test(plain), [plain, outer].map((it) => new Function("return " + it)()()), hidden.name);`,
+    "hidden.mjs": "export function outer() { const outer = () => {}; return outer.name; } export default () => {};",
+  },
   "a variable may have the name of a keyword of TypeScript": {
     "main.cjs": `const state = require("./state.cjs");
       for (const interface of ["eth0"]) state.names.push(interface);
@@ -129,6 +143,16 @@ const commonJs: Files = { "package.json": "{}", "tsconfig.json": '{ "compilerOpt
 
 /** With the lines of one start. They need a compiler, also in a real process. */
 export const compiledProjects: Readonly<Record<string, readonly [Files, ...string[]]>> = {
+  "without a tsconfig.json, an unused import runs its module, and the text of a function runs on its own": [
+    {
+      "main.ts": `import { unused } from "./runs.ts"; import type { Shape } from "./never.ts";
+        function outer() { function outer() {} return outer.name; } console.log(new Function("return " + outer)()());`,
+      "runs.ts": 'console.log("runs"); export const unused = 1;',
+      "never.ts": 'console.log("never"); export type Shape = 1;',
+    },
+    "runs",
+    "outer",
+  ],
   "the started file gets its tsconfig.json": [withDecorators(""), "0,class true"],
   "the project's tsc writes the metadata": [
     { ...withoutCompiler, "node_modules/typescript": `-> ${import.meta.dirname}/../../../node_modules/typescript` },

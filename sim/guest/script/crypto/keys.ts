@@ -4,6 +4,7 @@
 
 import crypto, { type KeyObject, type webcrypto } from "node:crypto";
 import { promisify } from "node:util";
+import { check } from "../../../sandbox/dry-run.ts";
 import { phases, type ScriptProcess } from "../loop/process.ts";
 import { requireCallback } from "../loop/timers.ts";
 import { curveNamed, newCurveKey } from "./curves.ts";
@@ -131,6 +132,9 @@ export function keyFunctionsOf(owner: ScriptProcess): Record<"ofModule" | "ofSub
       generateKeyPairSync: newPair,
       generateKeyPair: Object.assign(withCallback(newPair, Object.values), { [promisify.custom]: promised }),
     },
-    ofSubtle: { generateKey: (...given: Parameters<typeof newWebKey>) => newWebKey(...given).then(delayed) },
+    ofSubtle: {
+      generateKey: (...given: Parameters<typeof newWebKey>) =>
+        given.length < 3 ? check(realGenerateKey, given) : newWebKey(...given).then(delayed),
+    },
   };
 }

@@ -6,6 +6,7 @@
 import crypto, { type Hash, KeyObject, type webcrypto } from "node:crypto";
 import { types } from "node:util";
 import { isDrawingForUndici } from "../../../node-internals/undici-random.ts";
+import { randomBytesAliases } from "../../../sandbox/random-sources.ts";
 import { phases, type ScriptProcess } from "../loop/process.ts";
 import { curveNamed, seedKey, signatureOf } from "./curves.ts";
 import { keyFunctionsOf } from "./keys.ts";
@@ -39,10 +40,11 @@ export function cryptoMethodsOf(owner: ScriptProcess): readonly Replaced[] {
   // A refill depends on the earlier runs of the thread, so it must not take seeded bytes. The masks are not sent.
   const randomFillSync = (...given: Parameters<typeof fill>): unknown =>
     Number(given[2]) >= maskBytesMin && isDrawingForUndici() ? given[0] : fill(...given);
+  const [, later] = preceded(crypto, { randomBytes: answerLater, randomFill: answerLater });
+  const aliases = Object.fromEntries(randomBytesAliases.map((name) => [name, Reflect.get(later, "randomBytes")]));
   return [
-    [crypto, { randomFillSync }],
+    [crypto, { randomFillSync, ...later, ...aliases }],
     ...signersOf(owner),
-    preceded(crypto, { randomBytes: answerLater, randomFill: answerLater }),
     preceded(subtle, {
       encrypt: (it) => requireSteady(owner, it[0]),
       wrapKey: (it) => requireSteady(owner, it[3]),
@@ -62,7 +64,9 @@ function generateKeys(this: crypto.ECDH, ...form: []): Buffer {
 const refuse = (owner: ScriptProcess): never => owner.refuse("signs or encrypts with real random numbers");
 
 function requireSteady(owner: ScriptProcess, algorithm: unknown): void {
-  if (!steadyAlgorithm.test(Object(algorithm).name ?? algorithm)) refuse(owner);
+  const name: unknown = Object(algorithm).name ?? algorithm;
+  // Node rejects the call if it gets no name.
+  if (name !== undefined && !steadyAlgorithm.test(String(name))) refuse(owner);
 }
 
 /** Node signs first, and so checks the arguments. A signature of ECDSA is then replaced by a seeded one. */

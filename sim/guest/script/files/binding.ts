@@ -5,7 +5,13 @@
 
 import { types } from "node:util";
 import type { Random } from "../../../../core/index.ts";
-import { type FileAccess, type FileJob, type NativeWatch, nativeFiles } from "../../../node-internals/files.ts";
+import {
+  type FileAccess,
+  type FileJob,
+  type NativeWatch,
+  nativeChecks,
+  nativeFiles,
+} from "../../../node-internals/files.ts";
 import { nsPerUs } from "../../machine/timeline.ts";
 import { windowed } from "../../machine/windowed-random.ts";
 import { ended, phases, type ScriptProcess } from "../loop/process.ts";
@@ -39,12 +45,11 @@ export class FileBinding {
   replacementsOf({ host, prefix, names }: FileAccess): object {
     const refusals = (unknown: readonly string[]) => standInsOf(this.#owner, `the native fs.${prefix}`, host, unknown);
     if (host !== this.#native) return refusals(names);
-    const known: Record<string, FileFunction> = {
-      ...fileFunctionsOf(this.#calls, this.#owner),
-      openFileHandle: { syscall: "open", paths: 1, run: this.#openHandle.bind(this) },
-    };
+    const known = fileFunctionsOf(this.#calls, this.#owner, (fd) => this.#handleOf(fd));
     const replacementOf = (name: string, called: FileFunction): unknown =>
-      name.endsWith("Job") ? this.#jobClassOf(called) : (...given: unknown[]) => this.#call(called, given);
+      name.endsWith("Job")
+        ? this.#jobClassOf(called)
+        : (...given: unknown[]) => this.#call(called, checkedNatively(name, called, given));
     const simulated = names.flatMap((name) => (known[name] ? [[name, replacementOf(name, known[name])]] : []));
     return { ...Object.fromEntries(simulated), ...refusals(names.filter((name) => !known[name])) };
   }
@@ -78,8 +83,7 @@ export class FileBinding {
     };
   }
 
-  *#openHandle(path: string, flags: number, mode: number): Steps<object> {
-    const fd = yield* this.#calls.open(path, flags, mode);
+  #handleOf(fd: number): object {
     const close = { syscall: "close", paths: 0, run: () => this.#calls.close(fd) };
     return {
       fd,
@@ -154,6 +158,18 @@ export class FileBinding {
     if (isUrgent) advance(0);
     else timeline.at(timeline.nowNs + (beginUs.min + this.#random.below(beginUs.spread)) * nsPerUs, queue);
   }
+}
+
+const isBelow = (value: unknown, limit: number): boolean =>
+  Number.isInteger(value) && Number(value) >= 0 && Number(value) < limit;
+
+/** Node checks descriptors and the modes of two calls in its native module. It throws before it touches a file. */
+function checkedNatively(name: string, { paths }: FileFunction, given: readonly unknown[]): readonly unknown[] {
+  const { fstat, access } = nativeChecks();
+  if (paths === 0 && !isBelow(given[0], 2 ** 31)) fstat(given[0], false, undefined, false);
+  const mode = name === "access" ? given[1] : name === "copyFile" ? given[2] : undefined;
+  if (!isBelow(mode ?? 0, 8)) access("", mode);
+  return given;
 }
 
 const areSteps = (result: unknown): result is Steps<unknown> => types.isGeneratorObject(result);

@@ -5,8 +5,7 @@
 
 import fs, { type CopyOptions, type PathLike, type Stats } from "node:fs";
 import { dirname, join, resolve } from "node:path";
-import { callbackify } from "node:util";
-import { pathTextOf } from "./watch-file.ts";
+import { checkPath, pathTextOf, withCallback } from "./arguments.ts";
 
 /** Yields the result of each call, which may be a promise, and gets its value back. */
 type Steps<Result = void> = Generator<unknown, Result, never>;
@@ -74,7 +73,7 @@ export async function cp(from: PathLike, to: PathLike, options: CopyOptions = {}
 
 /** Those of node:fs. */
 export const copyFunctions = {
-  cp: callbackify(cp),
+  cp: withCallback(cp, (from, to) => [from, to].forEach(checkPath)),
   cpSync(from: PathLike, to: PathLike, options: CopyOptions = {}): void {
     const call: Call = (name, ...given) => Reflect.get(fs, `${name}Sync`)(...given);
     const steps: Generator = copy(call, pathTextOf(from), pathTextOf(to), options);

@@ -5,7 +5,7 @@
 
 import fs, { type Dirent, type PathLike } from "node:fs";
 import { callbackify } from "node:util";
-import { pathTextOf } from "./watch-file.ts";
+import { checkPath, pathTextOf, withCallback } from "./arguments.ts";
 
 type Options = { readonly encoding?: BufferEncoding; readonly recursive?: boolean } | undefined;
 type Callback = (error: unknown, entry?: Dirent | null) => void;
@@ -79,7 +79,7 @@ export const opendir = async (path: PathLike, options?: Options): Promise<Dir> =
 /** Those of node:fs. */
 export const directoryFunctions = {
   Dir,
-  opendir: callbackify(opendir),
+  opendir: withCallback(opendir, checkPath),
   opendirSync(path: PathLike, options?: Options): Dir {
     try {
       return new Dir(path, fs.readdirSync(path, { ...options, withFileTypes: true }));

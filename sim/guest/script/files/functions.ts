@@ -1,6 +1,6 @@
 /*
  * The functions of Node's native module for files, made of system calls. Source: how lib/fs.js and
- * lib/internal/fs/promises.js of Node 20 to 26 call them.
+ * lib/internal/fs/promises.js of Node call them.
  */
 
 import { constants } from "node:fs";
@@ -23,10 +23,12 @@ export interface FileFunction {
   readonly run: (...given: never[]) => unknown;
 }
 
+/** Returns the native half of a `FileHandle`. */
+type HandleOf = (fd: number) => object;
 type Encoding = BufferEncoding | "buffer" | null | undefined;
 type Position = number | bigint | null | undefined;
 
-const { O_RDONLY, O_WRONLY, O_CREAT, O_EXCL, O_TRUNC } = constants;
+const { O_RDONLY, O_RDWR, O_WRONLY, O_CREAT, O_EXCL, O_TRUNC } = constants;
 /** The bits of `st_mode`, and the numbers of libuv for the entries of a directory. */
 const kinds = {
   file: { mode: constants.S_IFREG, entry: 1 },
@@ -44,9 +46,16 @@ const encoded = (name: string, encoding: Encoding): string | Buffer =>
   encoding === "buffer" ? Buffer.from(name) : Buffer.from(name).toString(encoding ?? "utf8");
 
 /** By the names that Node calls. */
-export const fileFunctionsOf = (calls: FileCalls, owner: ScriptProcess): Record<string, FileFunction> => ({
+export const fileFunctionsOf = (
+  calls: FileCalls,
+  owner: ScriptProcess,
+  handleOf: HandleOf,
+): Record<string, FileFunction> => ({
+  openFileHandle: row("open", 1, function* (path: string, flags: number, mode: number) {
+    return handleOf(yield* calls.open(path, flags, mode));
+  }),
   ...contentFunctionsOf(calls),
-  ...nameFunctionsOf(calls, owner),
+  ...nameFunctionsOf(calls, owner, handleOf),
   ...attributeFunctionsOf(calls, owner),
 });
 
@@ -144,8 +153,14 @@ function unlessFailing<Result>(call: () => Result): Result | undefined {
   }
 }
 
-function nameFunctionsOf(calls: FileCalls, { machine, launch }: ScriptProcess): Record<string, FileFunction> {
+function nameFunctionsOf(
+  calls: FileCalls,
+  { machine, launch }: ScriptProcess,
+  handleOf: HandleOf,
+): Record<string, FileFunction> {
   const random = launch.random.fork("mkdtemp");
+  const temporaryName = (prefix: string): string =>
+    prefix.replace(/X{6}$/, "") + Array.from({ length: 6 }, () => random.below(36).toString(36)).join("");
   const typeAt = (path: string) => unlessFailing(() => calls.nodeAt(path).type);
   /** Returns the first directory that it has created. */
   function* makeAll(path: string, mode: number): Steps<string | undefined> {
@@ -196,10 +211,14 @@ function nameFunctionsOf(calls: FileCalls, { machine, launch }: ScriptProcess): 
       isRecursive ? makeAll(path, mode) : calls.makeDirectory(path, mode),
     ),
     mkdtemp: row("mkdtemp", 1, function* (prefix: string, encoding: Encoding) {
-      const path =
-        prefix.replace(/X{6}$/, "") + Array.from({ length: 6 }, () => random.below(36).toString(36)).join("");
+      const path = temporaryName(prefix);
       yield* calls.makeDirectory(path, 0o700);
       return encoded(path, encoding);
+    }),
+    mkstemp: row("mkstemp", 1, function* (prefix: string, encoding: Encoding, request: unknown) {
+      const path = temporaryName(prefix);
+      const fd = yield* calls.open(path, O_RDWR | O_CREAT | O_EXCL, 0o600);
+      return [encoded(path, encoding), request === nativeFiles().kUsePromises ? handleOf(fd) : fd];
     }),
     rename: row("rename", 2, (from: string, to: string) => calls.rename(from, to)),
     unlink: row("unlink", 1, (path: string) => calls.remove(path, false)),
@@ -226,9 +245,8 @@ function nameFunctionsOf(calls: FileCalls, { machine, launch }: ScriptProcess): 
       return withTypes ? [names, entries.map(([, { type }]) => kinds[type].entry)] : names;
     }),
     existsSync: row("access", 1, (path: string) => unlessFailing(() => calls.realPathOf(path)) !== undefined),
-    // Some releases pass the module itself first.
-    internalModuleStat: row("stat", 0, (...given: unknown[]) => {
-      const type = typeAt(String(given.at(-1)));
+    internalModuleStat: row("stat", 1, (path: string) => {
+      const type = typeAt(path);
       return type === undefined ? -1 : Number(type === "directory");
     }),
   };
@@ -283,8 +301,7 @@ function attributeFunctionsOf(calls: FileCalls, { machine }: ScriptProcess): Rec
 /** The fields of `fs.statfs` for an ext4 of 64 GiB, as native guests get them. */
 function spaceOf(freeBytes: number): readonly number[] {
   const free = Math.floor(Math.min(2 ** 35, freeBytes) / 4_096);
-  const blockSizes = nativeFiles().statFsValues.length > 7 ? [4_096, 4_096] : [4_096];
-  return [0xef53, ...blockSizes, 2 ** 24, free, free, 2 ** 22, 2 ** 21];
+  return [0xef53, 4_096, 4_096, 2 ** 24, free, free, 2 ** 22, 2 ** 21];
 }
 
 /** The fields in the order of the constructor of `fs.Stats`. @param node undefined for a device */

@@ -6,8 +6,8 @@
 import { EventEmitter } from "node:events";
 import fs, { type PathLike, type Stats } from "node:fs";
 import { resolve } from "node:path";
-import { fileURLToPath } from "node:url";
 import { requireCallback, type Timers } from "../loop/timers.ts";
+import { pathTextOf } from "./arguments.ts";
 
 type Listener = (now: Stats, before: Stats) => void;
 
@@ -18,7 +18,6 @@ interface Options {
 }
 
 const comparedFields = ["ctimeMs", "mtimeMs", "birthtimeMs", "size", "mode", "ino"] as const;
-export const pathTextOf = (path: PathLike): string => (path instanceof URL ? fileURLToPath(path) : String(path));
 
 /** Returns both functions. */
 export function fileWatchersOf(timers: Timers): object {
@@ -26,8 +25,8 @@ export function fileWatchersOf(timers: Timers): object {
   return {
     watchFile(file: PathLike, ...rest: [Listener] | [Options, Listener]): EventEmitter {
       const [options, listener] = rest.length === 1 ? [{}, rest[0]] : rest;
-      requireCallback(listener);
       const path = resolve(pathTextOf(file));
+      requireCallback(listener);
       const watcher = watchers.get(path) ?? watcherOf(path, options, timers);
       watchers.set(path, watcher);
       return watcher.on("change", listener);

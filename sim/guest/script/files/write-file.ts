@@ -1,16 +1,16 @@
 /*
- * Keeps `writeFile` and `appendFile` with a callback on the replaced native module. On Node 26 they use a class of
+ * Keeps `writeFile` and `appendFile` with a callback on the replaced native module. They use a class of
  * native jobs that node:fs has saved. The form with a promise looks that class up at each call.
  */
 
 import fs from "node:fs";
 import { callbackify, types } from "node:util";
-import { nativeFiles } from "../../../node-internals/files.ts";
 
 const { writeFile } = fs;
 const withPromise = callbackify(fs.promises.writeFile);
 
-function writeWithoutJob(...given: unknown[]): void {
+/** `appendFile` calls it too. */
+export function writeWithoutJob(...given: unknown[]): void {
   const [file, data] = given;
   const done = given.at(-1);
   const isData = typeof data === "string" || types.isArrayBufferView(data);
@@ -23,6 +23,3 @@ function writeWithoutJob(...given: unknown[]): void {
       given.with(-1, (error: unknown) => done(error)),
     );
 }
-
-/** The functions of node:fs to replace in this release of Node. `appendFile` calls the module's `writeFile`. */
-export const writeFunctions = (): object => (nativeFiles().WriteFileJob ? { writeFile: writeWithoutJob } : {});

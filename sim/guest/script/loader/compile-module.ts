@@ -15,6 +15,7 @@ import {
   type NodeModule,
   sourceMapLink,
   withoutMetadata,
+  withoutTsconfig,
 } from "../../../../scenarios/store/node-script.ts";
 import { parse } from "./libraries.ts";
 import { isOfPackage, isTypeScript, type Surroundings } from "./surroundings.ts";
@@ -45,26 +46,43 @@ export function compileModule(path: string, text: string, compiler: Compiler): N
   const emitted = tsconfig && compiler.emittedOf(path, tsconfig)?.replace(/^#!/, "//");
   const isPlain = !isTypeScript(path) && !path.endsWith(".jsx");
   const code = emitted ?? (isPlain ? withOwnMap(path, source) : withoutTypes(path, source, tsconfig, compiler));
-  // esbuild renames nested names only once, and each repair of a name costs time when the code runs.
-  const order = { sourcefile: path, loader: "js", keepNames: isPlain || emitted !== undefined } as const;
+  const order = { sourcefile: path, loader: "js" } as const;
+  // A bundler and tsx need no attribute for JSON, and tsc turns such an import into `require`.
+  const isLenient = tsconfig !== undefined && !isPlain && !/^node/i.test(tsconfig.options.module ?? "");
   const type = around.manifestOf(path)?.type;
   const isDeclaredModule = /\.m[jt]s$/.test(path) || (type === "module" && !/\.c[jt]s$/.test(path));
-  if (isDeclaredModule) return { ...esModuleOf(code, order, compiler), isOfNode: true };
+  if (isDeclaredModule) return { ...esModuleOf(code, order, compiler), isOfNode: true, isLenient };
   // An `await` at the top level also makes a module. So does a mistake, which esbuild then describes.
-  if ((isOfPackage(path) && !moduleWord.test(code)) || isBody(code)) return { ...commonJsOf(code), isOfNode: true };
-  const module = esModuleOf(code, order, compiler);
+  if ((isOfPackage(path) && !moduleWord.test(code)) || isBody(code))
+    return { ...commonJsOf(code), isOfNode: true, isLenient };
+  const module = { ...esModuleOf(code, order, compiler), isLenient: tsconfig !== undefined && !isPlain };
   const options = tsconfig?.options ?? {};
   if (compiler.keepsModules || !isBuiltAsCommonJs(path, type, options)) return module;
   if (module.awaits || module.code.includes(bodyNames.meta)) return { ...module, isInconvertible: true };
   const marked = withMarkedImports(code, parse(code)[0], options);
-  return commonJsOf(withImportsInPlace(compiler.transform(marked, { ...order, format: "cjs" })));
+  const converted = withNames(compiler.transform, marked, { ...order, format: "cjs" });
+  return { ...commonJsOf(withImportsInPlace(converted)), isLenient };
+}
+
+/**
+ * esbuild renames a function or a class whose name hides another. It can repair such names, but then puts a call of its
+ * helper into the text of each function that has an inner one. So only a file that needs the repair gets it.
+ */
+function withNames(transform: Transform, source: string, order: TransformOrder): string {
+  const code = transform(source, order);
+  const named = code.matchAll(
+    /\b(?:function\*?|class) ([\w$]+)|(?<![\w$])([\w$]+) = (?:async\b|function\b|class\b|\()/g,
+  );
+  const suspects = Array.from(named, ([, a, b]) => a ?? b ?? "").filter((it) => /^_[^_]|\d$|_default$/.test(it));
+  const words = new Set(suspects.length > 0 ? source.match(/[\w$]+/g) : []);
+  return suspects.every((it) => words.has(it)) ? code : transform(source, { ...order, keepNames: true });
 }
 
 /** The result ends with a source map. */
 function withoutTypes(path: string, source: string, tsconfig: Tsconfig | undefined, compiler: Compiler): string {
   const loader = extname(path) === ".jsx" ? "jsx" : extname(path) === ".tsx" ? "tsx" : "ts";
-  const tsconfigRaw = JSON.stringify({ compilerOptions: tsconfig?.options ?? {} });
-  const code = compiler.transform(source, { sourcefile: path, loader, tsconfigRaw, keepNames: true });
+  const tsconfigRaw = JSON.stringify({ compilerOptions: tsconfig?.options ?? withoutTsconfig });
+  const code = withNames(compiler.transform, source, { sourcefile: path, loader, tsconfigRaw });
   if (tsconfig?.options.emitDecoratorMetadata && /\b__decorateClass\(/.test(code))
     throw new Error(withoutMetadata(path, tsconfig.path));
   return code;
@@ -119,19 +137,22 @@ function commonJsOf(text: string): NodeModule {
  */
 function esModuleOf(source: string, order: TransformOrder, { transform }: Compiler): NodeModule {
   const path = order.sourcefile;
-  const plain = transform(`${source}\nexport {};`, { ...order, format: "esm" });
+  const plain = withNames(transform, `${source}\nexport {};`, { ...order, format: "esm" });
   const [requests, exported] = parse(plain);
   const statements = requests.filter(({ d }) => d === -1);
   const define: Record<string, string> = { "import.meta": bodyNames.meta };
   const quoted: string[] = [];
-  const imports = statements.map(({ n: specifier = "", ss, s }, at) => {
+  const imports = statements.map(({ n: specifier = "", ss, s, e }, at) => {
+    const [, given = ""] = /^" with \{(.*)\}/.exec(plain.slice(e, plain.indexOf("\n", e))) ?? [];
+    const entries = Array.from(given.matchAll(/"?([^\s",]+)"?: "(.*?)"/g), ([, key, value]) => [key, value]);
+    const attributes = entries.length > 0 && { attributes: Object.fromEntries(entries) };
     // A name in quotes gets a stand-in, because esbuild can only write a property after a dot.
     const standIn = (name: string): string => `$quoted${quoted.push(name) - 1}$`;
     const clause = plain
       .slice(ss, s - 1)
-      .replace(/^import |from $/g, "")
+      .replace(/^import (?:source (?=\S+ from))?|from $/g, "")
       .replace(/"(?:[^"\\]|\\.)*"/g, standIn);
-    if (clause.startsWith("export")) return { specifier, isReexported: true };
+    if (clause.startsWith("export")) return { specifier, isReexported: true, ...attributes };
     const [before = "", list = ""] = clause.split(/[{}]/);
     const pairs = [
       ...before.split(",").map((it) => (/\*|^\s*$/.test(it) ? it : `default as ${it}`)),
@@ -144,14 +165,14 @@ function esModuleOf(source: string, order: TransformOrder, { transform }: Compil
       const mayBeType = isTypeScript(path) && exported.some(({ ln }) => ln === local);
       return name === "" || name === "*" || mayBeType || name.startsWith("$quoted") ? [] : name;
     });
-    return { specifier, names };
+    return { specifier, names, ...attributes };
   });
   const getters = exported.map(({ n, ln }) => `[${JSON.stringify(n)}]: () => ${ln}`);
   const start = exported.length > 0 ? plain.lastIndexOf("export {", exported[0]?.s) : plain.lastIndexOf("//# source");
   const table = `function ${bodyNames.getters}() { return {${getters.join()}}; }\n`;
   const body = withoutImports(plain.slice(0, start), requests) + table + plain.slice(plain.lastIndexOf("//# source"));
   const { code, ...map } = split(
-    transform(body, { ...order, keepNames: false, define }).replace(/\.\$quoted(\d+)\$/g, (_, at) => `[${quoted[at]}]`),
+    transform(body, { ...order, define }).replace(/\.\$quoted(\d+)\$/g, (_, at) => `[${quoted[at]}]`),
   );
   // `await` is a reserved word in a static block, but not in the functions there.
   const awaits = /\bawait\b/.test(code) && !isBody(`class A { static {${code}\n} }`);

@@ -13,7 +13,7 @@ import { bodyNames } from "./compile-module.ts";
 /** The variables around a file. It may declare its own of the same names. */
 export interface Scope {
   readonly global: object;
-  readonly load?: (specifier: unknown) => Promise<unknown>;
+  readonly load?: (specifier: unknown, options?: unknown) => Promise<unknown>;
   readonly meta?: object;
   /** Only a file that a drill joins with TypeScript has these beside `import`. */
   readonly require?: unknown;

@@ -12,7 +12,7 @@ export type Imported = EsModule | ForeignModule;
 /** What an ES module needs of its loader. */
 export interface ModuleHost {
   readonly scope: Scope;
-  importOf(specifier: string): Imported;
+  importOf(specifier: string, attributes?: object): Imported;
   beforeRun(): void;
 }
 
@@ -87,7 +87,7 @@ export class EsModule {
     if (this.#steps !== undefined) return;
     fresh.push(this);
     const { imports = [] } = this.#file.module;
-    this.#imports = imports.map(({ specifier }) => this.#host.importOf(specifier));
+    this.#imports = imports.map(({ specifier, attributes }) => this.#host.importOf(specifier, attributes));
     this.#stars = this.#imports.filter((_, at) => imports[at]?.isReexported);
     const body = this.#file.bodyIn(this.#host.scope);
     this.#steps = Object(body(this.#offer, ...this.#imports.map((it) => it.namespace)));

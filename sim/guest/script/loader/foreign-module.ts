@@ -3,6 +3,8 @@
  * Source: "Interoperability with CommonJS" in Node's documentation of ES modules.
  */
 
+import { basename } from "node:path";
+
 const { defineProperty, hasOwn } = Object;
 
 export const newNamespace = (): object => defineProperty(Object.create(null), Symbol.toStringTag, { value: "Module" });
@@ -10,6 +12,20 @@ export const newNamespace = (): object => defineProperty(Object.create(null), Sy
 /** An earlier export of that name stays. */
 export function addExport(namespace: object, name: string, get: () => unknown, enumerable = true): void {
   if (!hasOwn(namespace, name)) defineProperty(namespace, name, { get, enumerable, configurable: true });
+}
+
+/** @param isLenient JSON needs no attribute @throws Node's error unless these attributes fit that file */
+export function checkAttributes(path: string, attributes: object, isLenient: boolean): void {
+  const fail = (code: string, text: string): never => {
+    throw Object.assign(new TypeError(text), { code: `ERR_IMPORT_ATTRIBUTE_${code}` });
+  };
+  for (const [key, value] of Object.entries(attributes))
+    if (key !== "type" || value !== "json")
+      fail("UNSUPPORTED", `Import attribute "${key}" with value "${value}" is not supported`);
+  const [isJson, name] = [path.endsWith(".json"), basename(path)];
+  if ("type" in attributes && !isJson) fail("TYPE_INCOMPATIBLE", `Module "${name}" is not of type "json"`);
+  if (!("type" in attributes) && isJson && !isLenient)
+    fail("MISSING", `Module "${name}" needs an import attribute of "type: json"`);
 }
 
 /** A module that is no ES module. */

@@ -4,17 +4,18 @@
  */
 
 import fs from "node:fs";
-import { isBuiltin } from "node:module";
+import { createRequire, findPackageJSON, isBuiltin } from "node:module";
 import { dirname, extname, isAbsolute, join, relative, resolve as resolvePath } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { isNative } from "../../../../scenarios/store/package-names.ts";
+import { check } from "../../../sandbox/dry-run.ts";
 import { missingAddon, missingModule } from "../absences.ts";
 import type { ProjectFiles } from "../files/project-files.ts";
 import type { ScriptProcess } from "../loop/process.ts";
 import type { ScriptProgram } from "../program.ts";
 import { CompiledFile, type Scope } from "./compiled-file.ts";
 import { EsModule, type Imported } from "./es-module.ts";
-import { builtInModule, type ForeignModule, moduleOfBuild, moduleOfNode } from "./foreign-module.ts";
+import { builtInModule, checkAttributes, type ForeignModule, moduleOfBuild, moduleOfNode } from "./foreign-module.ts";
 import { isHidden, type RequestKind } from "./resolve.ts";
 import { isOfPackage, upwardsFrom } from "./surroundings.ts";
 
@@ -33,6 +34,9 @@ export interface LoaderParts {
 }
 
 type Hook = (module: CommonModule, path: string) => void;
+
+const pathAt = (place: string | URL): string =>
+  String(place).startsWith("file:") ? fileURLToPath(place) : String(place);
 
 /** The variable `module`. */
 class CommonModule {
@@ -100,13 +104,31 @@ export class Loader {
 
   /** As `createRequire`. */
   readonly requireAt = (place: string | URL): unknown => {
-    const path = String(place).startsWith("file:") ? fileURLToPath(place) : String(place);
+    check(createRequire, [place]);
+    const path = pathAt(place);
     return this.#requireOf(new CommonModule(path.endsWith("/") ? `${path}noop.js` : path, null, this));
   };
 
+  /** As `findPackageJSON`. */
+  readonly findManifest = (...given: [specifier: string | URL, base?: string | URL]): string | undefined => {
+    const [specifier, base = "/"] = given;
+    const isPlace = (it: unknown): boolean => typeof it === "string" || it instanceof URL;
+    if (!isPlace(specifier) || !isPlace(base)) return check(findPackageJSON, given);
+    const [name, from] = [pathAt(specifier), pathAt(base)];
+    const path = /^[./]/.test(name)
+      ? resolvePath(dirname(from), name, "noop.js")
+      : this.#resolved(name, from, "import");
+    return this.#parts.program.manifestOf(path, this.#parts.outside);
+  };
+
   /** For an `import()` in a text that the program gives to `eval` or `Function`. */
-  readonly importInText = (specifier: unknown): Promise<unknown> =>
-    this.#import(specifier, this.#fileAt(this.#parts.program.callingFile));
+  readonly importInText = (specifier: unknown, options?: unknown): Promise<unknown> =>
+    this.#importerOf(this.#fileAt(this.#parts.program.callingFile))(specifier, options);
+
+  /** As `require.main`. */
+  get main(): object | undefined {
+    return this.#main;
+  }
 
   require(specifier: string, parent: CommonModule): unknown {
     if (typeof specifier !== "string")
@@ -122,7 +144,7 @@ export class Loader {
     if (format === "json") module.exports = file.value();
     else if (format === "module") module.exports = this.#required(file);
     else {
-      const body = file.bodyIn({ global: this.#parts.global, load: (it) => this.#import(it, file) });
+      const body = file.bodyIn({ global: this.#parts.global, load: this.#importerOf(file) });
       this.#parts.beforeRun();
       body.call(module.exports, module.exports, this.#requireOf(module), module, file.path, file.folder);
     }
@@ -175,11 +197,15 @@ export class Loader {
     return namespace;
   }
 
-  #import(given: unknown, from: CompiledFile): Promise<unknown> {
-    return Promise.resolve().then(() => {
-      const module = this.#importOf(String(given), from);
-      return this.#evaluated(module)?.then(() => module.namespace) ?? module.namespace;
-    });
+  /** Returns `import()` for that file. */
+  #importerOf(from: CompiledFile) {
+    const load = (given: unknown, options?: unknown): Promise<unknown> =>
+      Promise.resolve().then(() => {
+        const module = this.#importOf(String(given), from, Object(options).with);
+        return this.#evaluated(module)?.then(() => module.namespace) ?? module.namespace;
+      });
+    load.source = (): never => this.#owner.refuse("imports the source of a module");
+    return load;
   }
 
   #evaluated(module: Imported): Promise<unknown> | undefined {
@@ -188,10 +214,12 @@ export class Loader {
     return module.awaits() ? Promise.resolve().then(() => module.evaluate()) : module.evaluate();
   }
 
-  #importOf(given: string, from: CompiledFile): Imported {
+  #importOf(given: string, from: CompiledFile, attributes: object = {}): Imported {
     const [, specifier = given, query = ""] = /^((?:\.|\/|file:)[^?]*)(\?.*)$/.exec(given) ?? [];
     const path = this.#find(specifier, from.path, "import");
     const { program, builtIn, outside } = this.#parts;
+    if (path.endsWith(".wasm")) this.#owner.refuse(`imports WebAssembly as a module (${specifier})`);
+    checkAttributes(path, attributes, from.module.isLenient === true);
     if (isBuiltin(path)) return this.#foreign(path.replace(/^node:/, ""), () => builtInModule(Object(builtIn(path))));
     const file = this.#fileAt(path);
     if (file.module.format === "module") return this.#esModuleOf(file, query);
@@ -211,7 +239,10 @@ export class Loader {
   #esModuleOf(file: CompiledFile, query: string): EsModule {
     const known = this.#imported.get(file.path + query);
     if (known instanceof EsModule) return known;
-    const host = { scope: this.#scopeOf(file, query), importOf: (it: string) => this.#importOf(it, file) };
+    const host = {
+      scope: this.#scopeOf(file, query),
+      importOf: (it: string, attributes?: object) => this.#importOf(it, file, attributes),
+    };
     const module = new EsModule(file, { ...host, beforeRun: this.#parts.beforeRun });
     this.#imported.set(file.path + query, module);
     return module;
@@ -226,7 +257,7 @@ export class Loader {
     };
     const main = path === this.#parts.program.script.path;
     const meta = { url: url + query, filename: path, dirname: folder, main, resolve };
-    const scope = { global: this.#parts.global, load: (it: unknown) => this.#import(it, file), meta };
+    const scope = { global: this.#parts.global, load: this.#importerOf(file), meta };
     if (!this.#parts.program.isJoined(path)) return scope;
     const module = new CommonModule(path, null, this);
     if (main && !file.module.isOfNode) this.#main = module;

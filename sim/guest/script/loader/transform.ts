@@ -21,19 +21,22 @@ export type Transform = (source: string, order: TransformOrder) => string;
 
 const always = {
   platform: "node",
-  target: "node20",
+  target: "node26",
   charset: "utf8",
   legalComments: "none",
   sourcemap: "inline",
   sourcesContent: false,
 } as const;
 
+/** The loader itself refuses such an import, when it runs. */
+const supported = { "import-source": true };
+
 /** For many files. It starts a thread, so it must not run inside a simulated run. */
 export async function transformOnThread(): Promise<Transform> {
   const { transformSync } = await import("esbuild");
   return (source, order) => {
     try {
-      return transformSync(source, { ...always, ...order, logLevel: "silent" }).code;
+      return transformSync(source, { ...always, ...order, supported, logLevel: "silent" }).code;
     } catch (cause) {
       const errors: import("esbuild").Message[] | undefined = Object(cause).errors;
       if (errors === undefined) throw cause;
@@ -56,6 +59,7 @@ export const transformInChild: Transform = (source, { define = {}, ...order }) =
     ...Object.entries({ ...always, ...order, logLevel: "error", color: false }).map(
       ([name, value]) => `--${name.replace(/[A-Z]/g, (it) => `-${it.toLowerCase()}`)}=${value}`,
     ),
+    ...Object.keys(supported).map((name) => `--supported:${name}=true`),
     ...Object.entries(define).map(([name, value]) => `--define:${name}=${value}`),
   ];
   const program = ofEsbuild.resolve(`@esbuild/${process.platform}-${process.arch}/${file}`);

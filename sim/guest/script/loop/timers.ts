@@ -3,7 +3,10 @@
  * of its machine, with its drift.
  */
 
-import { promisify } from "node:util";
+import process from "node:process";
+import timers from "node:timers/promises";
+import { promisify, stripVTControlCharacters } from "node:util";
+import { check } from "../../../sandbox/dry-run.ts";
 import { nsPerMs } from "../../machine/timeline.ts";
 import { phases, type ScriptProcess } from "./process.ts";
 
@@ -13,6 +16,7 @@ interface WaitOptions {
   readonly ref?: boolean;
 }
 
+const [real, { nextTick }] = [{ ...timers }, process];
 /** Node treats a longer delay as one millisecond. */
 const delayMsMax = 2 ** 31 - 1;
 
@@ -136,9 +140,11 @@ export class Timers {
 
   /** The global functions. */
   readonly functions = {
-    setTimeout: (work: Work, ms?: unknown, ...values: unknown[]) => this.#set(work, values, delayMsOf(ms), false),
-    setInterval: (work: Work, ms?: unknown, ...values: unknown[]) => this.#set(work, values, delayMsOf(ms), true),
-    setImmediate: (work: Work, ...values: unknown[]) => this.#set(work, values, 0, false),
+    setTimeout: (work: Work, ms?: unknown, ...values: unknown[]) =>
+      this.#set(requireCallback(work), values, delayMsOf(ms), false),
+    setInterval: (work: Work, ms?: unknown, ...values: unknown[]) =>
+      this.#set(requireCallback(work), values, delayMsOf(ms), true),
+    setImmediate: (work: Work, ...values: unknown[]) => this.#set(requireCallback(work), values, 0, false),
     clearTimeout: (timer: unknown): void => this.#clear(timer),
     clearInterval: (timer: unknown): void => this.#clear(timer),
     clearImmediate: (timer: unknown): void => this.#clear(timer),
@@ -146,17 +152,21 @@ export class Timers {
 
   /** The module node:timers/promises. */
   readonly promises = {
-    setTimeout: (ms?: unknown, value?: unknown, options?: WaitOptions) => this.#wait(delayMsOf(ms), value, options),
-    setImmediate: (value?: unknown, options?: WaitOptions) => this.#wait(0, value, options),
-    setInterval: (ms?: unknown, value?: unknown, options?: WaitOptions) => this.#repeat(delayMsOf(ms), value, options),
+    setTimeout: (ms?: unknown, value?: unknown, options?: WaitOptions) =>
+      areRight(ms, options) ? this.#wait(delayMsOf(ms), value, options) : check(real.setTimeout, [ms, value, options]),
+    setImmediate: (value?: unknown, options?: WaitOptions) =>
+      areRight(0, options) ? this.#wait(0, value, options) : check(real.setImmediate, [value, options]),
+    setInterval: (ms?: unknown, value?: unknown, options?: WaitOptions) =>
+      areRight(ms, options)
+        ? this.#repeat(delayMsOf(ms), value, options)
+        : check(real.setInterval, [ms, value, options]),
     scheduler: {
-      wait: (ms?: unknown, options?: WaitOptions) => this.#wait(delayMsOf(ms), undefined, options),
+      wait: (ms?: unknown, options?: WaitOptions): unknown => this.promises.setTimeout(ms, undefined, options),
       yield: () => this.#wait(0, undefined),
     },
   };
 
   #set(work: Work, values: readonly unknown[], delayMs: number, repeats: boolean): Timeout {
-    requireCallback(work);
     const timer: Timeout = new Timeout(this, () => Reflect.apply(work, timer, values), delayMs, repeats);
     return timer;
   }
@@ -211,7 +221,18 @@ export class Timers {
   }
 }
 
-const delayMsOf = (ms: unknown): number => (Number(ms) >= 1 && Number(ms) <= delayMsMax ? Math.trunc(Number(ms)) : 1);
+function delayMsOf(given: unknown): number {
+  // As under Node, a BigInt throws here.
+  const ms = typeof given === "number" ? given : 1 * Object(given ?? 1);
+  return ms >= 1 && ms <= delayMsMax ? Math.trunc(ms) : 1;
+}
+
+/** For all others, Node's own function returns its rejection, and sets no timer. */
+function areRight(ms: unknown = 1, options: WaitOptions = {}): boolean {
+  if (typeof ms !== "number" || typeof options !== "object" || options === null || Array.isArray(options)) return false;
+  const { signal, ref = true } = options;
+  return typeof ref === "boolean" && (signal === undefined || "aborted" in Object(signal));
+}
 
 const abortErrorOf = (signal: AbortSignal | undefined): Error =>
   Object.assign(new Error("The operation was aborted", { cause: signal?.reason }), {
@@ -220,8 +241,12 @@ const abortErrorOf = (signal: AbortSignal | undefined): Error =>
   });
 
 /** @throws Node's error for a callback that is no function */
-export function requireCallback(work: unknown): void {
-  if (typeof work === "function") return;
-  const error = new TypeError(`The "callback" argument must be of type function. Received ${typeof work}`);
-  throw Object.assign(error, { code: "ERR_INVALID_ARG_TYPE" });
+export function requireCallback<Given>(work: Given): Given {
+  if (typeof work !== "function") check(nextTick, [work]);
+  return work;
+}
+
+/** @throws Node's error for a value that is no string */
+export function requireString(text: unknown): void {
+  if (typeof text !== "string") check(stripVTControlCharacters, [text]);
 }

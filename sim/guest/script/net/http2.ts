@@ -143,7 +143,7 @@ export function http2MethodsOf(owner: ScriptProcess, timers: Timers): [prototype
   ];
 }
 
-/** Takes the header Date from the global `Date`, not from the real clock. Newer releases of Node accept a list too. */
+/** Takes the header Date from the global `Date`, not from the real clock. Node accepts a list too. */
 function respondWithDate(this: ServerHttp2Stream, given?: OutgoingHttpHeaders | string[], options?: object): void {
   const { respond } = Object.getPrototypeOf(this);
   const { sendDate }: { sendDate?: boolean } = options ?? {};

@@ -2,7 +2,8 @@
  * Addresses as Node writes them, and `dns.lookup` with the names of the simulated machines.
  */
 
-import type { LookupAddress, LookupOptions } from "node:dns";
+import dns, { type LookupAddress, type LookupOptions } from "node:dns";
+import { check } from "../../../sandbox/dry-run.ts";
 import { type AddressInfo, isIP, isIPv4 } from "node:net";
 import { nextTick } from "node:process";
 import { promisify } from "node:util";
@@ -10,6 +11,8 @@ import { type Address, anyIp, ipText, loopback6 } from "../../machine/net/addres
 import { families } from "../../machine/net/guest-socket.ts";
 import { phases, type ScriptProcess } from "../loop/process.ts";
 import { statusOf } from "../loop/system-errors.ts";
+
+const [realLookup, realPromised] = [dns.lookup, dns.promises.lookup];
 
 /** Undefined for an address of IPv6 that no simulated machine has. */
 export function ipOfText(text: string): number | undefined {
@@ -34,6 +37,7 @@ type Answer = (error: Error | null, address?: string | LookupAddress[], family?:
 /** Returns `dns.lookup` for that process. `promisify` turns it into that of node:dns/promises. */
 export function lookupOf(owner: ScriptProcess) {
   const lookup = (hostname: string, ...rest: [Answer] | [Options, Answer]): void => {
+    checkLookup(hostname, rest);
     const options = rest.length === 1 ? undefined : rest[0];
     const done = owner.bound(rest.length === 1 ? rest[0] : rest[1]);
     const { all = false, family: wanted } = typeof options === "number" ? { family: options } : (options ?? {});
@@ -45,13 +49,22 @@ export function lookupOf(owner: ScriptProcess) {
     const isFound = address !== undefined && wanted !== 6 && wanted !== "IPv6";
     owner.post(phases.poll, () => (isFound ? answer(address, 4) : done(notFound(hostname))));
   };
-  const promised = (hostname: string, options?: Options) =>
-    new Promise((resolve, reject) =>
-      lookup(hostname, options, (error, address, family) =>
-        error ? reject(error) : resolve(Array.isArray(address) ? address : { address, family }),
-      ),
-    );
+  const promised = (hostname: string, options?: Options): Promise<unknown> => {
+    const { promise, resolve, reject } = Promise.withResolvers();
+    const done: Answer = (error, address, family) =>
+      error ? reject(error) : resolve(Array.isArray(address) ? address : { address, family });
+    if (hostname) lookup(hostname, options, done);
+    else return check(realPromised, [hostname, options]);
+    return promise;
+  };
   return Object.assign(lookup, { [promisify.custom]: promised });
+}
+
+/** For an address, Node's own function asks no server. */
+function checkLookup(hostname: unknown, rest: readonly unknown[]): void {
+  const isName = typeof hostname === "string" && /^[^\0]+$/.test(hostname);
+  const silenced = rest.map((it) => (typeof it === "function" ? () => undefined : it));
+  check(realLookup, [isName ? "127.0.0.1" : hostname, ...silenced]);
 }
 
 const notFound = (hostname: string): Error =>

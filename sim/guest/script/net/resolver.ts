@@ -5,6 +5,7 @@
 
 import dns from "node:dns";
 import { isIP } from "node:net";
+import { check } from "../../../sandbox/dry-run.ts";
 import { phases, type ScriptProcess } from "../loop/process.ts";
 import { requireCallback } from "../loop/timers.ts";
 import { hostsOf } from "./names.ts";
@@ -29,8 +30,6 @@ interface Channel {
 const newChannel = (): Channel => ({ servers: ["127.0.0.53"], cancels: 0 });
 const ttlSeconds = 60;
 
-const argumentError = (code: string, message: string): Error => Object.assign(new TypeError(message), { code });
-
 /** The types of records that this release of Node can ask for, by the names of their functions. */
 const types = new Map(
   Object.keys(dns)
@@ -39,8 +38,7 @@ const types = new Map(
 );
 
 function questionOf(type: string, hostname: unknown, options?: { readonly ttl?: boolean }): Question {
-  if (typeof hostname !== "string")
-    throw argumentError("ERR_INVALID_ARG_TYPE", `The "name" argument must be of type string. Received ${hostname}`);
+  if (typeof hostname !== "string") throw check(dns.resolve4, [hostname]);
   const answerIn: Question["answerIn"] = (hosts) => {
     const [address] = hosts.find(([, name]) => name === hostname.toLowerCase().replace(/\.$/, "")) ?? [];
     if (address === undefined) return dns.NOTFOUND;
@@ -56,10 +54,12 @@ const questions: Record<string, (...given: never[]) => Question> = {
   resolve(hostname: unknown, wanted: unknown = "A") {
     const type = [...types.values()].find((it) => it.toUpperCase() === wanted);
     if (type !== undefined) return questionOf(type, hostname);
-    throw argumentError("ERR_INVALID_ARG_VALUE", `The argument 'rrtype' is invalid. Received '${wanted}'`);
+    // Without a name, Node throws its error for the type.
+    throw check(dns.resolve, [undefined, wanted]);
   },
   reverse(hostname: string) {
     const syscall = "getHostByAddr";
+    if (typeof hostname !== "string") check(dns.reverse, [hostname]);
     if (isIP(hostname) === 0) throw errorOf({ syscall, hostname }, "EINVAL");
     return { syscall, hostname, answerIn: (hosts) => hosts.find(([ip]) => ip === hostname)?.slice(1) ?? dns.NOTFOUND };
   },
@@ -99,15 +99,13 @@ function moduleOf(query: (channel: Channel, questionOf: (...given: never[]) => Q
       return [...channelOf(this).servers];
     },
     setServers(servers: readonly string[]): void {
-      const invalid = servers.find(
-        (it) => isIP(it) === 0 && isIP(it.replace(/:\d+$/, "").replace(/^\[|\]$/g, "")) === 0,
-      );
-      if (invalid !== undefined) throw argumentError("ERR_INVALID_IP_ADDRESS", `Invalid IP address: ${invalid}`);
+      check(() => new dns.Resolver().setServers(servers), []);
       channelOf(this).servers = [...servers];
     },
   };
   class Resolver {
-    constructor() {
+    constructor(options?: dns.ResolverOptions) {
+      check(() => new dns.Resolver(options), []);
       channels.set(this, newChannel());
     }
 
@@ -116,11 +114,18 @@ function moduleOf(query: (channel: Channel, questionOf: (...given: never[]) => Q
     }
 
     /** Each machine has one address. */
-    setLocalAddress(): void {}
+    setLocalAddress(...given: unknown[]): void {
+      check(() => Reflect.apply(dns.Resolver.prototype.setLocalAddress, new dns.Resolver(), given), []);
+    }
   }
   Object.assign(Resolver.prototype, functions);
   // Each name has one address, so no order matters.
-  return { ...functions, Resolver, getDefaultResultOrder: () => "verbatim", setDefaultResultOrder: () => undefined };
+  let order = "verbatim";
+  const setDefaultResultOrder = (given: string): void => {
+    if (!["verbatim", "ipv4first", "ipv6first"].includes(given)) check(dns.setDefaultResultOrder, [given]);
+    order = given;
+  };
+  return { ...functions, Resolver, getDefaultResultOrder: () => order, setDefaultResultOrder };
 }
 
 /** The parts of node:dns other than `lookup`. */

@@ -137,7 +137,7 @@ export class TcpHandle extends Handle<StreamSocket> {
     return undefined;
   }
 
-  /** @param given null in the releases of Node that expect a request as the result of a write that waits */
+  /** @param given null if Node expects a request as the result of a write that waits */
   writeBuffer(given: Request | null, bytes: Uint8Array): number | Request {
     const request = given ?? { writeStatus: null, oncomplete: () => undefined };
     const status = this.write(request, bytes);

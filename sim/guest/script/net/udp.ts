@@ -3,6 +3,8 @@
  */
 
 import dgram, { type RemoteInfo } from "node:dgram";
+import { EventEmitter } from "node:events";
+import { isIP } from "node:net";
 import { NodeReleaseError } from "../../../node-internals/probe.ts";
 import { replaceUdpHandle } from "../../../node-internals/sockets.ts";
 import { errno } from "../../machine/errno.ts";
@@ -88,6 +90,7 @@ class UdpHandle extends Handle<DatagramSocket> {
   }
 
   addMembership(group: string): number {
+    if (isIP(String(group)) === 0) return statusOf("EINVAL");
     return this.at(group, 0, this.#family, (socket, { ip }) => {
       socket.join(ip);
       return 0;
@@ -95,6 +98,7 @@ class UdpHandle extends Handle<DatagramSocket> {
   }
 
   dropMembership(group: string): number {
+    if (isIP(String(group)) === 0) return statusOf("EINVAL");
     return this.at(group, 0, this.#family, (socket, { ip }) => {
       socket.leave(ip);
       return 0;
@@ -102,18 +106,25 @@ class UdpHandle extends Handle<DatagramSocket> {
   }
 
   /** The size 0 only asks. */
-  bufferSize(size: number, isForReceiving: boolean): number {
+  bufferSize(size: number, isForReceiving: boolean, failure: object): number | undefined {
+    if (this.socket === undefined)
+      return void Object.assign(failure, {
+        errno: statusOf("EBADF"),
+        code: "EBADF",
+        message: "bad file descriptor",
+        syscall: `uv_${isForReceiving ? "recv" : "send"}_buffer_size`,
+      });
     const name = isForReceiving ? options.receiveBuffer : options.sendBuffer;
     if (size > 0) this.#set(name, 2 * size);
-    return this.socket?.getOption(name) ?? 0;
+    return this.socket.getOption(name) ?? 0;
   }
 
   setBroadcast = (value: number): number => this.#set(options.broadcast, value);
   setMulticastLoopback = (value: number): number => this.#set(options.multicastLoop, value);
   setMulticastInterface = (ip: string): number => this.#set(options.multicastInterface, ipOfText(ip) ?? 0);
   /** All machines share one subnet, and no datagram waits in its sender. */
-  setTTL = (): number => 0;
-  setMulticastTTL = (): number => 0;
+  setTTL = (hops: number): number => (hops >= 1 && hops <= 255 ? 0 : statusOf("EINVAL"));
+  setMulticastTTL = (hops: number): number => (hops === 0 ? 0 : this.setTTL(hops));
   getSendQueueSize = (): number => 0;
   getSendQueueCount = (): number => 0;
   addSourceSpecificMembership = (): never => this.process.refuse("uses source-specific multicast");
@@ -154,5 +165,6 @@ export function dgramOf(owner: ScriptProcess): object {
     return socket;
   }
   createSocket.prototype = dgram.Socket.prototype;
+  Object.setPrototypeOf(createSocket, EventEmitter);
   return { createSocket, Socket: createSocket };
 }

@@ -9,13 +9,15 @@ import type { ScriptProcess } from "../loop/process.ts";
 import type { Timers } from "../loop/timers.ts";
 import { fetchPoolOf } from "./http.ts";
 
-/** Returns the global, which Node 20 lacks. No process may be running. */
+/** Returns the global. No process may be running. */
 export function webSocketOf(owner: ScriptProcess, timers: Timers): object {
-  const Real: (new (url: string, options: object) => object) | undefined = Reflect.get(globalThis, "WebSocket");
-  if (Real === undefined) return {};
+  const Real: new (url: string, options: object) => object = Reflect.get(globalThis, "WebSocket");
   class WebSocket extends Real {
-    constructor(url: string, given: unknown = []) {
-      const options = typeof given === "string" || Symbol.iterator in Object(given) ? { protocols: given } : given;
+    constructor(...all: [url: string, options?: unknown]) {
+      const [url, given = []] = all;
+      // Node throws its error for the missing address.
+      if (Number(all.length) === 0) Reflect.construct(Real, []);
+      const options = typeof given !== "object" || Symbol.iterator in Object(given) ? { protocols: given } : given;
       if (/^(?:wss|https):/i.test(String(url))) owner.refuse("uses TLS");
       if (Object(options).dispatcher) owner.refuse("gives a WebSocket its own dispatcher");
       super(url, { ...Object(options), dispatcher: fetchPoolOf(fetchInternals().Pool, owner, timers, withoutMasks) });

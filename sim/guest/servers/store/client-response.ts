@@ -35,7 +35,7 @@ export class WholeResponse implements Response {
     Reflect.deleteProperty(WholeResponse.prototype, "constructor");
   }
 
-  /** Each member that this class lacks, such as `textStream` of Node 26, goes to the streamed response. */
+  /** Each member that this class lacks, such as `textStream`, goes to the streamed response. */
   static #inherit(): void {
     const { prototype } = WholeResponse;
     for (const [name, member] of Object.entries(Object.getOwnPropertyDescriptors(Response.prototype))) {

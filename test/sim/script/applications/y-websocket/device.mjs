@@ -1,7 +1,6 @@
 // y-websocket stores nothing, so the device replaces one file with its whole document.
 // The mode "unsynced" acknowledges a rename that is not on the disk.
 import fs from "node:fs";
-import WebSocket from "ws";
 import { WebsocketProvider } from "y-websocket";
 import * as Y from "yjs";
 import { serve } from "../serve.mjs";
@@ -12,8 +11,7 @@ const doc = new Y.Doc();
 const [map, text] = [doc.getMap("map"), doc.getText("text")];
 if (fs.existsSync(file)) Y.applyUpdate(doc, fs.readFileSync(file));
 
-// Node 20 has no WebSocket of its own.
-new WebsocketProvider(SERVER, "room", doc, globalThis.WebSocket ? {} : { WebSocketPolyfill: WebSocket });
+new WebsocketProvider(SERVER, "room", doc);
 
 serve({
   reads: { get: (key) => map.get(key), text: () => text.toString() },

@@ -1,0 +1,25 @@
+/*
+ * Lets Node's own function check the arguments of a replaced one, so that a call that throws on Node throws here too.
+ */
+
+/** While it is on, the resources that Node creates are no part of the run. */
+export const dryRun = { isOn: false };
+
+/** Calls that function of Node. With these arguments, it must leave no work and no change behind. */
+export function check<Result>(real: (...given: never[]) => Result, given: readonly unknown[], self?: unknown): Result {
+  const wasOn = dryRun.isOn;
+  dryRun.isOn = true;
+  try {
+    return Reflect.apply(real, self, given);
+  } finally {
+    dryRun.isOn = wasOn;
+  }
+}
+
+/** Returns the replacement with such a check before each call. */
+export const checked =
+  <Given extends unknown[], Result>(real: (...given: never[]) => unknown, own: (...given: Given) => Result) =>
+  (...given: Given): Result => {
+    check(real, given);
+    return own(...given);
+  };
