@@ -2,8 +2,8 @@
  * Builds a release from the history of Git, with the libraries of its own lock file. It needs an npm registry.
  */
 import { execFileSync } from "node:child_process";
-import { withCertificates } from "./build.ts";
 import { join } from "node:path";
+import { withCertificates } from "./build.ts";
 
 const root = join(import.meta.dirname, "../..");
 

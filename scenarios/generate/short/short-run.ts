@@ -4,7 +4,7 @@
  * The cost of a run depends on its operations and ticks, not on its simulated time. So elections take few ticks, and
  * ticks are long: leases still expire, and the seconds that the checks allow for catching up cost few events.
  */
-import { type Random } from "../../../core/index.ts";
+import type { Random } from "../../../core/index.ts";
 import type { PlannedFault } from "../../plan/faults.ts";
 import { profiles } from "../../plan/profile.ts";
 import type { GenerationContext, ShortRun, Workload } from "../../plan/scenario.ts";

@@ -6,7 +6,7 @@
  * normal operations, log in from time to time, and try to use leases that hold keys of others. About half of their
  * requests are refused, as they should be.
  */
-import { type Random } from "../../../core/index.ts";
+import type { Random } from "../../../core/index.ts";
 import type { AuthOperation } from "../../history/history.ts";
 import type { PlannedCall, PlannedClient, PlannedOperation } from "../../plan/plan.ts";
 import type { GenerationContext, Workload } from "../../plan/scenario.ts";
