@@ -78,7 +78,7 @@ describe.skipIf(noGo !== undefined)(`etcd 3.5.2${noGo === undefined ? "" : `: ${
     ["isolate", 1],
     ["clogLinks", 0],
   ] as const)("after the fault %s, a follower installs %d snapshots", async (fault, snapshots) => {
-    const plan = putsPlan(builds, [at(0).transferLeader("n1"), at(100)[fault]("n3"), at(1_700).healNetwork()]);
+    const plan = putsPlan(builds, [at(0).transferLeader("n1"), at(200)[fault]("n3"), at(1_800).healNetwork()]);
     const members = plan.members.map((member) => ({
       ...member,
       config: { snapshotEntries: 4, snapshotCatchUpEntries: 5 },
