@@ -86,7 +86,7 @@ function violations(file: SourceFile): string[] {
     if (
       target === "core/text.ts" ||
       (["sim", "chaos"].includes(folder) && /^reports\/(socket-trace|paths|secrets)\.ts$/.test(target)) ||
-      (folder === "sim" && /^reports\/(tsconfig|cpu-limit\/cpu-limit)\.ts$/.test(target)) ||
+      (folder === "sim" && /^reports\/(cache-folder|tsconfig|cpu-limit\/cpu-limit)\.ts$/.test(target)) ||
       (folder === "chaos" && /^reports\/(heap-size|native-library|signals|cli\/bundles)\.ts$/.test(target))
     )
       return [];
