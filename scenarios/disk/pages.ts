@@ -176,7 +176,7 @@ export class Pages {
 }
 
 /** Splits a range at the borders of pages. `from` and `to` count from the start of the range. */
-export function forEachPart(
+function forEachPart(
   offset: number,
   length: number,
   visit: (index: number, inPage: number, from: number, to: number) => void,

@@ -11,7 +11,7 @@ import { Extents, type Range, wholeFile } from "./extents.ts";
 import { emptyPage, type LayoutChange, Pages, pageBytes, pageStartOf } from "./pages.ts";
 
 /** Beyond this, the oldest changes reach the disk without a sync. It bounds the memory of a file that is never synced. */
-export const unsyncedPagesMax = 16_384;
+const unsyncedPagesMax = 16_384;
 
 /** The order of all changes of one disk. */
 export interface Journal {

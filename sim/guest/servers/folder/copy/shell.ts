@@ -38,7 +38,7 @@ export const systemGitConfig = "/etc/gitconfig";
 const gitOverrides = "'commit.gpgsign=false' 'tag.gpgsign=false' 'core.fsmonitor=false'";
 
 /** @param further the folder's own variables override these */
-export function variablesOfCopy(folder: TestFolder, further: Variables = {}): Map<string, string> {
+function variablesOfCopy(folder: TestFolder, further: Variables = {}): Map<string, string> {
   const homes = Object.entries(installations)
     .map(([name, usual]) => [name, process.env[name] ?? join(homedir(), usual)] as const)
     .filter(([, path]) => existsSync(path));
@@ -52,7 +52,7 @@ export function variablesOfCopy(folder: TestFolder, further: Variables = {}): Ma
 }
 
 /** The place at which a folder of format 1 expects its files. It reaches as far up as a named path such as ../tool.py. */
-export function topOfFormat1({ from, named, include }: CopySettings): { path: string; realPath: string } {
+function topOfFormat1({ from, named, include }: CopySettings): { path: string; realPath: string } {
   const upwards = [...named, ...include].map((path) => resolve(from, /^(?:\.\.(?:\/|$))*/.exec(path)?.[0] ?? ""));
   const reached = [projectAround(from), ...upwards];
   const realPath = ancestorsOf(from).findLast((folder) => reached.includes(folder)) ?? from;
