@@ -44,7 +44,6 @@ const askersOfPlans = [
   "reports/files/plan-file.ts",
   "reports/files/source-anchors.ts",
   "scenarios/drive/balance.ts",
-  "scenarios/drive/run.ts",
   "scenarios/findings/shrink/client-cuts.ts",
   "scenarios/findings/shrink/first-sign.ts",
   "sim/campaign/guest-targets.ts",
