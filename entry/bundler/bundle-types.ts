@@ -11,6 +11,8 @@ import { dts } from "rolldown-plugin-dts";
 
 const { dirname, join } = posix;
 const relativeImport = /(?<=from |import\()"(\.[^"]*)\.[jt]s"/g;
+/** Remains of an import whose names are all unused. */
+const emptyImport = /^import "\.[^"]*";\n/gm;
 
 /** All copies lie in one folder, because each further folder would take a block of the disk. */
 const nameOf = (path: string): string => path.replaceAll("/", ".");
@@ -27,11 +29,13 @@ export async function copyDeclarations(
   // The loop also visits the files that it adds.
   for (const path of paths) {
     // Older compilers accept no `.ts` in an import.
-    const text = textOf(path).replace(relativeImport, (_all, name: string) => {
-      const imported = join(dirname(path), name);
-      paths.add(imported);
-      return `"./${nameOf(imported)}.js"`;
-    });
+    const text = textOf(path)
+      .replace(emptyImport, "")
+      .replace(relativeImport, (_all, name: string) => {
+        const imported = join(dirname(path), name);
+        paths.add(imported);
+        return `"./${nameOf(imported)}.js"`;
+      });
     const copy = join(to, nameOf(path));
     writeFileSync(`${copy}.d.ts`, text);
     if (entries.includes(path)) writeFileSync(`${copy}.d.mts`, text);

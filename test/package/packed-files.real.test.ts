@@ -151,6 +151,8 @@ test("the shipped types import only dependencies, and not fast-check", () => {
     .map((path) => readFileSync(join(types, path), "utf8"));
   const imported = texts.flatMap((text) => text.match(/(?<=^import .* from "|import\(")(?!\.|node:)[^"]+/gm) ?? []);
   expect(texts.join("")).toContain("interface PortableArbitrary");
+  // Such a path would lead out of the folder, to files that the package lacks.
+  expect(texts.join("")).not.toMatch(/^import "\./m);
   expect(Object.keys(manifest.dependencies)).toEqual(expect.arrayContaining([...new Set(imported)]));
   // They would be the types of our copy, which the user's copy does not accept.
   expect(imported).not.toContain("fast-check");
