@@ -133,7 +133,7 @@ test.each([
   [/"crash" is no kind of fault; write kill/, scenarioText('faults: faults(["crash"])')],
   [/workload\.clients: 0 is not an integer/, scenarioText("workload: workload({ clients: 0 })")],
   [/5000 ms is not before the end.*raise durationMs/, scenarioText("faults: [at(5_000).killAll()]")],
-  [/delayMs: is missing/, scenarioText('faults: [at(5).delayLink({ from: "n1", to: "n2" })]')],
+  [/persistent: is missing/, scenarioText('faults: [at(5).failSync("n1", {})]')],
   [/mine\.ts: line 3 nests deeper than the limit of 100/, scenarioText(`why: ${"[".repeat(2e4)}${"]".repeat(2e4)}`)],
   [/mine\.ts:3:\d+: a function calls itself without end/, scenarioText("why: (function deeper() { deeper(); })()")],
   [/mine\.ts is too large: the limit .* is 16 MiB/, " ".repeat(2 ** 24 + 1)],
