@@ -11,7 +11,7 @@ import { linesOfFound } from "../../reports/campaign/ending.ts";
 import { newCommand, Progress, runVerb } from "../../reports/cli/command.ts";
 import { flag, simulatedTargets, targetFlag } from "../../reports/cli/flags.ts";
 import { exitCodes, UsageError } from "../../reports/exit-code.ts";
-import { linesOfRun } from "../../reports/explain/run-text.ts";
+import { linesOfRun, otherMachineText } from "../../reports/explain/run-text.ts";
 import { shown } from "../../reports/explain/screen.ts";
 import { replaceTextFile, requireOutputFile } from "../../reports/files/output.ts";
 import { readPlanFile } from "../../reports/files/plan-file.ts";
@@ -102,8 +102,12 @@ async function shrink(path: string, flags: Flags): Promise<number> {
   progress.clear();
   const failure = firstRuleOf(failed);
   if (failure === undefined) {
+    const { otherMachine } = readPlanFile(path);
     const why =
-      noteOnDrill(path, plan) ?? changeOfArchitecture(readPlan(path)) ?? "shrinking needs a plan that violates a check";
+      noteOnDrill(path, plan) ??
+      changeOfArchitecture(readPlan(path)) ??
+      (otherMachine === undefined ? undefined : otherMachineText({ recordedOnMachine: otherMachine })) ??
+      "shrinking needs a plan that violates a check";
     const node = noteOnDrill(path, plan) === undefined ? changeOfNode(readPlanFile(path).node) : undefined;
     throw new UsageError(`the plan in ${path} does not fail: ${why}${node === undefined ? "" : `; ${node}`}`);
   }

@@ -119,6 +119,7 @@ test("a plan of another machine finds its bug, and says where it was recorded on
   expect(held).toMatchObject({ status: 0, stderr: expect.stringContaining(`note     ${note}`) });
   expect(JSON.parse(held.stdout)).toMatchObject({ verdict: "holds", recordedOnMachine: 5 });
   expect(faultline(`${sim} --from kill.ts --known known`).stderr).toContain(`note     lost: ${note}`);
+  expect(faultline("shrink known/lost/plan.json")).toMatchObject({ status: 2, stderr: expect.stringContaining(note) });
   expect(await replayPlan(path, { target, out: join(cwd, "out") })).toMatchObject({ recordedOnMachine: 5 });
 });
 
