@@ -8,7 +8,7 @@ import type { StoryStep } from "../../scenarios/run.ts";
 export function withEvidenceOfFiles(steps: readonly StoryStep[], files: readonly string[]): readonly StoryStep[] {
   const paths = [...files];
   const changes = steps.toReversed().filter(({ changes: own = [], text, actor, isEvidence }) => {
-    // A loss is a line of the history, where a further field would change the digests of released plans.
+    // A loss is a line of the history, which names its files only in its text.
     if (isEvidence && actor === testMachine) return paths.some((path) => `${text} `.includes(` ${path} `));
     if (!own.some((path) => paths.includes(path))) return false;
     paths.push(...own.slice(0, 1));

@@ -1,6 +1,6 @@
 /*
  * Counts what one run has tried. The events of a history lack the values of faults, such as the direction of a clock's
- * jump, and further fields would change the digests of old plans. So each world counts its run while it still has them.
+ * jump. So each world counts its run while it still has them.
  */
 
 import { refusals } from "../../core/index.ts";

@@ -56,7 +56,6 @@ const possible = { faults: possibilitiesOfEtcd(profiles.sim).faults.filter((kind
 export function endedRunOf(world: World, how: { readonly startedMs: number }): EndedRun {
   const { plan } = world;
   const { history } = world.recorder;
-  // They are not recorded, because the digests of released plans would change.
   const withdrawals = withdrawalsOfVoidFaults(history, plan.members.length);
   // A broken invariant ends the run early. The history is then incomplete, so the checks would report replies that
   // could not arrive any more.
