@@ -23,3 +23,24 @@ export const checked =
     check(real, given);
     return own(...given);
   };
+
+const brand = Symbol("owner of methods");
+
+/**
+ * Lets these methods of the replacement throw Node's error when they are called without their object.
+ *
+ * @param names separated by spaces
+ */
+export function requiringThis<Own extends object>(real: object, names: string, own: Own): Own {
+  for (const name of names.split(" ")) {
+    const work: (...given: unknown[]) => unknown = Object(Reflect.get(own, name));
+    Object.assign(own, {
+      [name](this: unknown, ...given: unknown[]): unknown {
+        // As on Node, a proxy of the object passes.
+        if (Object(this)[brand] !== real) check(Reflect.get(real, name), [], this && {});
+        return work(...given);
+      },
+    });
+  }
+  return Object.defineProperty(own, brand, { value: real });
+}

@@ -10,7 +10,7 @@ import { replace } from "./replace.ts";
 
 const { randomBytes, randomFill, randomFillSync, randomInt, randomUUID, randomUUIDv7, webcrypto } = crypto;
 const real = { randomBytes, randomFill, randomFillSync, randomInt, randomUUID, randomUUIDv7 };
-const { getRandomValues } = webcrypto;
+const { getRandomValues, randomUUID: webUUID } = webcrypto;
 /** The other names of `randomBytes`. */
 export const randomBytesAliases = ["prng", "pseudoRandomBytes", "rng"];
 const rangeMax = 2 ** 48 - 1;
@@ -66,11 +66,14 @@ export function seedRandomSources(seed: number): readonly (() => void)[] {
     },
   };
   const ofWeb = {
-    getRandomValues(...given: [ArrayBufferView]) {
-      check(getRandomValues, given, webcrypto);
+    getRandomValues(this: unknown, ...given: [ArrayBufferView]) {
+      check(getRandomValues, given, this);
       return fill(given[0]);
     },
-    randomUUID: newId,
+    randomUUID(this: unknown): string {
+      if (this !== webcrypto) check(webUUID, [], this);
+      return newId();
+    },
   };
   return [
     replace(Math, { random: guarded(seedrandom.alea(`${seed}/Math.random`).double) }),

@@ -17,6 +17,7 @@ interface Options {
   readonly shell?: boolean | string;
   readonly stdio?: string | readonly unknown[];
   readonly encoding?: string | null;
+  readonly input?: unknown;
 }
 
 interface Command {
@@ -45,6 +46,7 @@ export function childProcessesOf(owner: ScriptProcess): object {
   }
 
   function spawnSync(command: Command) {
+    checkStreams(command.options, true);
     const error = errorOf(command, "spawnSync");
     return { error, status: null, signal: null, output: null, pid: 0, stdout: undefined, stderr: undefined };
   }
@@ -85,6 +87,7 @@ export function childProcessesOf(owner: ScriptProcess): object {
   return {
     spawn(...given: unknown[]): EventEmitter {
       const command = ofSpawn(given);
+      checkStreams(command.options, false);
       return childOf(owner, command, errorOf(command, "spawn", true));
     },
     spawnSync: (...given: unknown[]) => spawnSync(ofSpawn(given)),
@@ -109,6 +112,21 @@ const parserOf =
     }
     return parse(given);
   };
+
+const startChild: (options: object) => unknown = Reflect.get(ChildProcess.prototype, "spawn");
+const wrongInput =
+  'The "options.stdio[0]" property must be of type string or an instance of Buffer, TypedArray, or DataView';
+const streamKinds: readonly unknown[] = ["pipe", "overlapped", "ignore", "inherit"];
+
+/** Node checks these options after the point at which `parserOf` stops it. These calls name no program, so they start none. */
+function checkStreams({ stdio, input }: Options, isSync: boolean): void {
+  const isUnknown = (it: unknown): boolean => typeof it === "string" && it !== "ipc" && !streamKinds.includes(it);
+  if (Array.isArray(stdio)) {
+    if (!isSync && stdio.some(isUnknown)) check(startChild, [{ stdio: stdio.filter(isUnknown) }], {});
+  } else if (stdio && !streamKinds.includes(stdio)) check(startChild, [{ stdio }], {});
+  if (isSync && input && typeof input !== "string" && !ArrayBuffer.isView(input))
+    throw Object.assign(new TypeError(wrongInput), { code: "ERR_INVALID_ARG_TYPE" });
+}
 
 function stop(): never {
   throw stop;

@@ -3,7 +3,7 @@
  */
 
 import process from "node:process";
-import { inspect } from "node:util";
+import { inspect, types } from "node:util";
 import { checked } from "../../sandbox/dry-run.ts";
 import { replace } from "../../sandbox/replace.ts";
 import { nsPerMs } from "../machine/timeline.ts";
@@ -43,9 +43,20 @@ export function clocksOf(owner: ScriptProcess) {
   };
 }
 
+const ordinaryPrimitive = RealDate.prototype[Symbol.toPrimitive];
+
+/** Converts an object as the constructor of `Date` does, which would parse a resulting string in the computer's time zone. */
+function primitiveOf(given: unknown): unknown {
+  if (Object(given) !== given || types.isDate(given)) return given;
+  const convert = Object(given)[Symbol.toPrimitive];
+  const value: unknown = Reflect.apply(convert ?? ordinaryPrimitive, given, [convert ? "default" : "number"]);
+  // The constructor throws the error for a conversion that returns an object.
+  return Object(value) === value ? given : value;
+}
+
 function OwnDate(...given: unknown[]): Date | string {
   if (new.target === undefined) return new RealDate(ScriptDate.now()).toString();
-  const [first] = given;
+  const first = given.length === 1 ? primitiveOf(given[0]) : undefined;
   const moment = typeof first === "string" ? parseDate(first) : first;
   const value =
     given.length === 0 ? ScriptDate.now() : given.length === 1 ? moment : Reflect.apply(RealDate.UTC, RealDate, given);

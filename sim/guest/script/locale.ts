@@ -111,8 +111,9 @@ const methods: readonly Replaced[] = [
   localized(BigInt.prototype, "toLocaleString"),
   localized(String.prototype, "toLocaleLowerCase toLocaleUpperCase"),
   localized(String.prototype, "localeCompare", { at: 1 }),
+  // V8 formats a plain date or time as a moment in a zone, so a change to summer time would move it.
   ...classesOf(Temporal, (type) => typeof type === "function").map((name) =>
-    localized(Reflect.get(Temporal, name).prototype, "toLocaleString", { isZoned: name === "Instant" }),
+    localized(Reflect.get(Temporal, name).prototype, "toLocaleString", { isZoned: /^(?:Instant|Plain)/.test(name) }),
   ),
   // V8 shortens a given locale to "en" here, but not the computer's.
   inProcesses(
@@ -129,7 +130,8 @@ const methods: readonly Replaced[] = [
 /** What must be replaced on this computer. */
 export const localeMethods = (): readonly Replaced[] => (isLikeProcesses() ? [] : methods);
 
-const isoDate = /^(?:\d{4}|[+-]\d{6})(?:-\d\d){0,2}(t[\d:.]+)?$/i;
+/** V8 reads a text with another month or day, such as "0012-13-01", by its rules for free forms. */
+const isoDate = /^(?:\d{4}|(?!-0{6})[+-]\d{6})(?:-(?:0[1-9]|1[0-2])(?:-(?:0[1-9]|[12]\d|3[01]))?)?(t[\d:.]+)?$/i;
 const zoneInText = /(?<![a-z])(?:z|utc?|gmt|[ecmp][sd]t)(?![a-z])|:\d\d(?:[.\d]*|.*\s)[+-]\d/i;
 
 /** As `Date.parse`. V8 would take a time without a zone for one of the computer. */
@@ -138,5 +140,6 @@ export function parseDate(given: unknown): number {
   const [ms, iso] = [RealDate.parse(text), isoDate.exec(text)];
   if (iso !== null) return iso[1] === undefined ? ms : RealDate.parse(`${text}Z`);
   const plain = text.replace(/\(.*?(?:\)|$)/g, " ");
-  return Number.isNaN(ms) || zoneInText.test(plain) ? ms : RealDate.parse(`${plain} UTC`);
+  // V8 ignores the name of a zone before the first number.
+  return Number.isNaN(ms) || zoneInText.test(plain.replace(/^\D+/, "")) ? ms : RealDate.parse(`${plain} UTC`);
 }

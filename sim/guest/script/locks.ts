@@ -39,9 +39,12 @@ export function locksOf(owner: ScriptProcess): object {
   function request(name: string, { mode = "exclusive", ifAvailable, steal, signal }: Options, work: Work) {
     const { promise, resolve, reject } = Promise.withResolvers();
     const release = (): void => void (requests.delete(own) && grantAll());
-    const run = owner.bound(
-      (lock: object | null) => void Promise.try(work, lock).finally(release).then(resolve, reject),
-    );
+    let hasBegun = false;
+    const run = owner.bound((lock: object | null): void => {
+      if (signal?.aborted) return;
+      hasBegun = true;
+      void Promise.try(work, lock).finally(release).then(resolve, reject);
+    });
     const grant = (): void => {
       own.isHeld = true;
       owner.post(phases.check, () => run({ name, mode }));
@@ -49,19 +52,23 @@ export function locksOf(owner: ScriptProcess): object {
     const own: Request = { name, mode, isHeld: false, grant };
     requests.add(own);
     if (steal) owner.refuse("steals a lock");
-    if (ifAvailable && !isFree(own) && requests.delete(own)) run(null);
     signal?.addEventListener("abort", () => {
-      if (own.isHeld) return;
+      if (hasBegun) return;
       release();
       reject(signal.reason);
     });
-    grantAll();
+    // Node answers at once if it can. With a signal, it does so in a promise job, which an abort can precede.
+    own.isHeld = isFree(own);
+    if (own.isHeld && signal) void Promise.resolve({ name, mode }).then(run);
+    else if (own.isHeld) run({ name, mode });
+    else if (ifAvailable && requests.delete(own)) run(null);
     return promise;
   }
 
   return {
-    async request(name: unknown, ...rest: [Work] | [Options | undefined, Work]): Promise<unknown> {
-      const [options = {}, work] = rest.length === 2 ? rest : [undefined, rest[0]];
+    async request(name: unknown, ...rest: [second: unknown, third?: unknown]): Promise<unknown> {
+      const [given, work] = rest[1] === undefined ? [undefined, rest[0]] : rest;
+      const options = typeof given === "function" ? {} : (given ?? {});
       if (isPlain(name, options, work)) return request(`${name}`, options, work);
       // Node rejects each of these calls before it asks for the lock.
       return real.request(name, ...rest);
@@ -70,7 +77,7 @@ export function locksOf(owner: ScriptProcess): object {
   };
 }
 
-function isPlain(name: unknown, options: Options, work: unknown): boolean {
+function isPlain(name: unknown, options: Options, work: unknown): work is Work {
   if (typeof name === "symbol" || typeof work !== "function" || typeof options !== "object") return false;
   const { mode = "exclusive", ifAvailable, steal, signal } = options;
   const isSignal = signal === undefined || (signal instanceof AbortSignal && !signal.aborted && !ifAvailable && !steal);

@@ -3,7 +3,7 @@
  */
 
 import hooks, { type PerformanceEntry, type RecordableHistogram } from "node:perf_hooks";
-import { check, checked } from "../../sandbox/dry-run.ts";
+import { check, checked, requiringThis } from "../../sandbox/dry-run.ts";
 import { callbackNs, type ScriptProcess } from "./loop/process.ts";
 import type { Timers } from "./loop/timers.ts";
 import { refusing } from "./refusals.ts";
@@ -14,6 +14,9 @@ const { createHistogram, monitorEventLoopDelay, PerformanceMark, PerformanceObse
 const ofNode: typeof real = Object.getPrototypeOf(real);
 /** Those of `nodeTiming`. Each counts as a mark at the start of the process. */
 const milestones = new Set<unknown>("nodeStart v8Start environment loopStart loopExit bootstrapComplete".split(" "));
+/** Node lets a program call the other functions of `performance` without their object. */
+const methods =
+  "now mark measure clearMarks clearMeasures clearResourceTimings getEntries getEntriesByName getEntriesByType toJSON";
 
 /** Has `recordDelta`, which reads the real clock. */
 export const histograms: object = Object.getPrototypeOf(createHistogram());
@@ -39,6 +42,7 @@ export function performanceOf(owner: ScriptProcess, timers: Timers, nowMs: () =>
     clearResourceTimings: ofNode.clearResourceTimings.bind(real),
     onresourcetimingbufferfull: null,
   });
+  requiringThis(ofNode, methods, own);
   return {
     functions: { ...functions, monitorEventLoopDelay: checked(monitorEventLoopDelay, delayMonitorOf(owner, timers)) },
     globals: {

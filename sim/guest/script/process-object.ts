@@ -42,17 +42,21 @@ const exitCodes = { uncaught: 1, handlerFailed: 7, unsettledAwait: 13, abort: 13
 /** They exist only in some processes, or come from an option of Node. */
 const rareMembers =
   "send disconnect channel connected noDeprecation throwDeprecation traceDeprecation noProcessWarnings traceProcessWarnings";
+/** Node's defaults. A node never writes a report. */
+const reportSettings = {
+  ...{ directory: "", filename: "", signal: "SIGUSR2", compact: false, excludeEnv: false, excludeNetwork: false },
+  ...{ reportOnFatalError: false, reportOnSignal: false, reportOnUncaughtException: false },
+};
 /** A tick costs far less than a system call. */
 const tickEvents = 0.05;
 
 /** The life of one program. */
 export class ProcessObject implements Lifecycle {
-  readonly process: EventEmitter & { exitCode?: number | string | undefined };
+  readonly process: EventEmitter & { exitCode?: number | string | undefined; _exiting?: boolean };
   readonly console: Console;
   /** Its top level awaits a promise. */
   #isLoading = false;
   readonly #owner: ScriptProcess;
-  #isExiting = false;
   /** The number of callbacks when it has last emitted `beforeExit`. */
   #idleAt = Number.NaN;
 
@@ -191,8 +195,8 @@ export class ProcessObject implements Lifecycle {
 
   #exit(code: number | string | undefined, lastLines?: readonly string[]): void {
     this.process.exitCode = code;
-    if (!this.#isExiting) {
-      this.#isExiting = true;
+    if (!this.process._exiting) {
+      this.process._exiting = true;
       this.process.emit("exit", Number(code ?? 0));
     }
     this.#owner.exit(Number(this.process.exitCode ?? 0) & 255, undefined, lastLines);
@@ -218,6 +222,7 @@ function factsOf(owner: ScriptProcess, { words, variables, clocks, files }: Proc
     ...Object.fromEntries(rareMembers.split(" ").map((it) => [it, undefined])),
     [Symbol.toStringTag]: "process",
     argv: ["node", ...words],
+    _exiting: false,
     argv0: "node",
     execPath: "node",
     execArgv: [],
@@ -225,12 +230,7 @@ function factsOf(owner: ScriptProcess, { words, variables, clocks, files }: Proc
     debugPort: 9_229,
     sourceMapsEnabled: true,
     platform: "linux",
-    env: new Proxy(environment, {
-      set(target, name, value) {
-        if (name === "TZ") checkSetting(owner, name, String(value));
-        return Reflect.set(target, name, `${value}`);
-      },
-    }),
+    env: variablesOf(owner, environment),
     pid: 2 + launch.random.fork("pid").below(4_000_000),
     ppid: 1,
     getuid: id,
@@ -244,6 +244,7 @@ function factsOf(owner: ScriptProcess, { words, variables, clocks, files }: Proc
     threadCpuUsage: checked(real.threadCpuUsage, noUsage),
     // The loaders of addons ask it for the C library.
     report: refusing(owner, "process.report", real.report, {
+      ...reportSettings,
       getReport(error: unknown = {}): object {
         if (typeof error !== "object" || error === null) check(real.report.getReport, [error]);
         return { header: { glibcVersionRuntime: "2.36" }, sharedObjects: [] };
@@ -263,6 +264,26 @@ function factsOf(owner: ScriptProcess, { words, variables, clocks, files }: Proc
     setSourceMapsEnabled: (isOn: unknown) =>
       void (typeof isOn === "boolean" || check(real.setSourceMapsEnabled, [isOn])),
   };
+}
+
+/** As `process.env`, which has only strings in ordinary properties. */
+function variablesOf(owner: ScriptProcess, environment: object): object {
+  const set = (target: object, name: string | symbol, value: unknown): boolean => {
+    if (name === "TZ") checkSetting(owner, name, String(value));
+    return Reflect.set(target, name, `${value}`);
+  };
+  return new Proxy(environment, {
+    set,
+    defineProperty(target, name, descriptor) {
+      const { value, writable, enumerable, configurable } = descriptor;
+      if ("value" in descriptor && writable && enumerable && configurable) return set(target, name, value);
+      const problem =
+        "get" in descriptor || "set" in descriptor
+          ? "does not accept an accessor(getter/setter) descriptor"
+          : "only accepts a configurable, writable, and enumerable data descriptor";
+      throw Object.assign(new TypeError(`'process.env' ${problem}`), { code: "ERR_INVALID_OBJECT_DEFINE_PROPERTY" });
+    },
+  });
 }
 
 function checkSetting(owner: ScriptProcess, name: string, value: string): void {

@@ -108,8 +108,8 @@ export class ScriptProgram {
   /** As `util.getCallSites`, with the same frames as a stack. */
   readonly callSites = (...given: unknown[]): readonly object[] => {
     check(getCallSites, given);
-    const sites = getCallSites(200).filter(({ scriptName }) => this.#files.has(scriptName));
-    return sites.slice(0, typeof given[0] === "number" ? given[0] : 10).map((site) => ({ ...site, scriptId: "0" }));
+    const sites = getCallSites(200).flatMap((site) => this.#files.get(site.scriptName)?.siteOf(site) ?? []);
+    return sites.slice(0, typeof given[0] === "number" ? given[0] : 10);
   };
 
   /** The package.json of the package to which that file belongs. */

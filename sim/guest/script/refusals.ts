@@ -41,7 +41,7 @@ function membersOf(real: object): readonly Member[] {
 /**
  * Gives the object each member of `real` that it lacks. Packages import much that they never call, so only a use is refused.
  *
- * @param own has the members that work
+ * @param own has the members that work. It needs each accessor with a primitive value, because a stand-in is truthy
  */
 export function refusing<Own extends object>(owner: ScriptProcess, name: string, real: object, own: Own): Own {
   for (const [key, { isAccessor, enumerable }] of membersOf(real)) {

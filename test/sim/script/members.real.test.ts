@@ -50,12 +50,14 @@ describe.each(nodePrograms)("%s", (node) => {
   test("each member has Node's type, or is refused", () => {
     const isRefused = (name: string): boolean =>
       name !== "" && (own.get(name) === "refused" || isRefused(name.replace(/\.?[^.]*$/, "")));
+    // A stand-in is truthy, so it must not replace a plain value.
+    const isPlain = (name: string): boolean => !/^(?:function|object)$/.test(real.get(name) ?? "object");
     const names = [...real.keys()].filter((name) => !/^=|^await |\)$/.test(name));
     expect(
       differences(
         own,
         real,
-        names.filter((name) => !isRefused(name)),
+        names.filter((name) => !isRefused(name) || (isPlain(name) && own.get(name) === "refused")),
       ),
     ).toEqual([]);
   });

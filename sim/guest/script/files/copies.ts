@@ -5,12 +5,20 @@
 
 import fs, { type CopyOptions, type PathLike, type Stats } from "node:fs";
 import { dirname, join, resolve } from "node:path";
-import { checkPath, pathTextOf, withCallback } from "./arguments.ts";
+import { checkBeforePath, checkPath, pathTextOf, withCallback } from "./arguments.ts";
 
 /** Yields the result of each call, which may be a promise, and gets its value back. */
 type Steps<Result = void> = Generator<unknown, Result, never>;
 /** Calls that function of node:fs, in its synchronous form or with a promise. */
 type Call = (name: keyof typeof fs.promises, ...given: unknown[]) => unknown;
+
+const { cpSync } = fs;
+
+/** @throws Node's error for wrong arguments */
+function checkCopy(from: unknown, to: unknown, options: unknown): void {
+  checkBeforePath((path) => Reflect.apply(cpSync, fs, [path, path, options]));
+  [from, to].forEach(checkPath);
+}
 
 const errorOf = (code: string, text: string, path: string): Error =>
   Object.assign(new Error(`${text}: ${path}`), { code: `ERR_FS_${code}`, syscall: "cp", path });
@@ -62,6 +70,7 @@ function* unlessMissing(look: () => unknown): Steps<Stats | undefined> {
 
 /** That of node:fs/promises. */
 export async function cp(from: PathLike, to: PathLike, options: CopyOptions = {}): Promise<void> {
+  checkCopy(from, to, options);
   const call: Call = (name, ...given) => Reflect.apply(Object(fs.promises[name]), undefined, given);
   const steps: Generator = copy(call, pathTextOf(from), pathTextOf(to), options);
   for (let step = steps.next(); !step.done;)
@@ -73,8 +82,9 @@ export async function cp(from: PathLike, to: PathLike, options: CopyOptions = {}
 
 /** Those of node:fs. */
 export const copyFunctions = {
-  cp: withCallback(cp, (from, to) => [from, to].forEach(checkPath)),
+  cp: withCallback(cp, 2, checkCopy),
   cpSync(from: PathLike, to: PathLike, options: CopyOptions = {}): void {
+    checkCopy(from, to, options);
     const call: Call = (name, ...given) => Reflect.get(fs, `${name}Sync`)(...given);
     const steps: Generator = copy(call, pathTextOf(from), pathTextOf(to), options);
     for (let step = steps.next(); !step.done;) step = steps.next(step.value);

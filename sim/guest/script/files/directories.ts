@@ -5,10 +5,26 @@
 
 import fs, { type Dirent, type PathLike } from "node:fs";
 import { callbackify } from "node:util";
-import { checkPath, pathTextOf, withCallback } from "./arguments.ts";
+import { checkOptions, checkPath, isUint32, pathTextOf, withCallback } from "./arguments.ts";
 
-type Options = { readonly encoding?: BufferEncoding; readonly recursive?: boolean } | undefined;
+type Options = fs.OpenDirOptions | BufferEncoding | undefined;
 type Callback = (error: unknown, entry?: Dirent | null) => void;
+
+const { opendir: realOpendir } = fs;
+
+/** @throws Node's error for wrong arguments */
+function checkOpening(path: unknown, options: unknown): void {
+  checkPath(path);
+  checkOptions(options);
+  const { bufferSize } = { bufferSize: 32, ...Object(options) };
+  if (!isUint32(bufferSize) || bufferSize === 0) realOpendir("", { bufferSize }, () => undefined);
+}
+
+/** The options for `readdir`. */
+const listingOf = (options: Options): fs.ObjectEncodingOptions & { withFileTypes: true } => ({
+  ...(typeof options === "string" ? { encoding: options } : Object(options)),
+  withFileTypes: true,
+});
 
 class Dir {
   readonly path: string;
@@ -73,16 +89,19 @@ function rethrow(thrown: unknown): never {
 }
 
 /** That of node:fs/promises. */
-export const opendir = async (path: PathLike, options?: Options): Promise<Dir> =>
-  new Dir(path, await fs.promises.readdir(path, { ...options, withFileTypes: true }).catch(rethrow));
+export async function opendir(path: PathLike, options?: Options): Promise<Dir> {
+  checkOpening(path, options);
+  return new Dir(path, await fs.promises.readdir(path, listingOf(options)).catch(rethrow));
+}
 
 /** Those of node:fs. */
 export const directoryFunctions = {
   Dir,
-  opendir: withCallback(opendir, checkPath),
+  opendir: withCallback(opendir, 1, checkOpening),
   opendirSync(path: PathLike, options?: Options): Dir {
+    checkOpening(path, options);
     try {
-      return new Dir(path, fs.readdirSync(path, { ...options, withFileTypes: true }));
+      return new Dir(path, fs.readdirSync(path, listingOf(options)));
     } catch (thrown) {
       return rethrow(thrown);
     }

@@ -3,7 +3,7 @@
  */
 
 import fs from "node:fs";
-import { checkOptions, checkPath, withCallback } from "./arguments.ts";
+import { checkFlag, checkOptions, checkPath, withCallback } from "./arguments.ts";
 
 type Options = fs.ReadFileOptions & fs.ReadFileSyncOptions;
 
@@ -13,9 +13,12 @@ const { openAsBlob } = fs;
 export const readFile = withCallback(
   async (file: fs.PathOrFileDescriptor, options: Options = {}) =>
     typeof file === "number" ? fs.readFileSync(file, options) : fs.promises.readFile(file, options),
+  1,
   (file, options) => {
-    if (!Number.isInteger(file)) checkPath(file);
     checkOptions(options);
+    if (Number.isInteger(file)) return;
+    checkFlag(Object(options).flag);
+    checkPath(file);
   },
 );
 

@@ -6,8 +6,9 @@
 import { EventEmitter } from "node:events";
 import fs, { type PathLike, type Stats } from "node:fs";
 import { resolve } from "node:path";
+import { check } from "../../../sandbox/dry-run.ts";
 import { requireCallback, type Timers } from "../loop/timers.ts";
-import { pathTextOf } from "./arguments.ts";
+import { isUint32, pathTextOf } from "./arguments.ts";
 
 type Listener = (now: Stats, before: Stats) => void;
 
@@ -17,14 +18,15 @@ interface Options {
   readonly bigint?: boolean;
 }
 
+const { watchFile } = fs;
 const comparedFields = ["ctimeMs", "mtimeMs", "birthtimeMs", "size", "mode", "ino"] as const;
 
 /** Returns both functions. */
 export function fileWatchersOf(timers: Timers): object {
   const watchers = new Map<string, ReturnType<typeof watcherOf>>();
   return {
-    watchFile(file: PathLike, ...rest: [Listener] | [Options, Listener]): EventEmitter {
-      const [options, listener] = rest.length === 1 ? [{}, rest[0]] : rest;
+    watchFile(file: PathLike, second: Options | Listener, third: Listener): EventEmitter {
+      const [options, listener] = typeof second === "object" && second !== null ? [second, third] : [{}, second];
       const path = resolve(pathTextOf(file));
       requireCallback(listener);
       const watcher = watchers.get(path) ?? watcherOf(path, options, timers);
@@ -44,7 +46,9 @@ export function fileWatchersOf(timers: Timers): object {
 }
 
 /** A file that is missing has a status of zeros. It is reported once, also at the first look. */
-function watcherOf(path: string, { interval = 5_007, persistent = true, bigint = false }: Options, timers: Timers) {
+function watcherOf(path: string, options: Options, timers: Timers) {
+  const { interval, persistent, bigint = false } = { interval: 5_007, persistent: true, ...options };
+  if (!isUint32(interval)) check(watchFile, ["", { interval }, () => undefined]);
   const watcher = new EventEmitter();
   const none = zeroed(fs.statSync("/", { bigint }));
   let before: Stats | undefined;

@@ -4,22 +4,26 @@
  */
 
 import fs from "node:fs";
-import { callbackify, types } from "node:util";
+import { types } from "node:util";
+import { checkBeforePath, checkFlag, checkPath, withCallback } from "./arguments.ts";
 
 const { writeFile } = fs;
-const withPromise = callbackify(fs.promises.writeFile);
+const withPromise = withCallback(fs.promises.writeFile, 2, (file, _data, options) => {
+  if (options !== undefined)
+    checkBeforePath((path) => Reflect.apply(writeFile, fs, [path, "", options, () => undefined]));
+  checkPath(file);
+  checkFlag(Object(options).flag || "w");
+});
 
 /** `appendFile` calls it too. */
 export function writeWithoutJob(...given: unknown[]): void {
   const [file, data] = given;
-  const done = given.at(-1);
   const isData = typeof data === "string" || types.isArrayBufferView(data);
-  // Node's own function needs no job for a descriptor, and throws at once for wrong data or a missing callback.
-  if (typeof file === "number" || !isData || typeof done !== "function") Reflect.apply(writeFile, fs, given);
-  else
-    Reflect.apply(
-      withPromise,
-      fs,
-      given.with(-1, (error: unknown) => done(error)),
-    );
+  // Node's own function needs no job for a descriptor, and throws at once for wrong data.
+  if (typeof file === "number" || !isData) Reflect.apply(writeFile, fs, given);
+  else withPromise(...given.map(withoutResult));
 }
+
+/** Node passes such a callback only the error. */
+const withoutResult = (given: unknown): unknown =>
+  typeof given === "function" ? (error: unknown): unknown => given(error) : given;

@@ -6,6 +6,7 @@ import inspector from "node:inspector";
 import { SourceMap } from "node:module";
 import { dirname, relative, resolve } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
+import type { CallSiteObject } from "node:util";
 import { compileFunction } from "node:vm";
 import { importName, type NodeModule, sourceMapLink } from "../../../../scenarios/store/node-script.ts";
 import { bodyNames } from "./compile-module.ts";
@@ -19,6 +20,13 @@ export interface Scope {
   readonly require?: unknown;
   readonly module?: object;
   readonly filename?: string;
+}
+
+/** Lines and columns count from 1. */
+interface Place {
+  readonly path: string;
+  readonly line: number;
+  readonly column: number;
 }
 
 type Body = (...given: unknown[]) => unknown;
@@ -76,17 +84,27 @@ export class CompiledFile {
   lineOf(frame: NodeJS.CallSite): string | undefined {
     const [line, column] = [Number(frame.getLineNumber()), Number(frame.getColumnNumber())];
     const place = this.#placeAt(line, column);
-    return place && String(frame).replace(`${this.path}:${line}:${column}`, () => place);
+    if (place === undefined) return undefined;
+    const text = `${relative(this.#base, place.path)}:${place.line}:${place.column}`;
+    return String(frame).replace(`${this.path}:${line}:${column}`, () => text);
   }
 
-  #placeAt(line: number, column: number): string | undefined {
+  /** As `lineOf`, for `util.getCallSites`. Node names an ES module, and the source of a built file, by a URL. */
+  siteOf(site: CallSiteObject): object | undefined {
+    const place = this.#placeAt(site.lineNumber, site.columnNumber);
+    if (place === undefined) return undefined;
+    const { path, line, column } = place;
+    const scriptName = this.module.format === "module" || path !== this.path ? pathToFileURL(path).href : path;
+    return { ...site, scriptId: "0", scriptName, lineNumber: line, column, columnNumber: column };
+  }
+
+  #placeAt(line: number, column: number): Place | undefined {
     const { sourceMap } = this.module;
-    if (sourceMap === undefined) return `${relative(this.#base, this.path)}:${line}:${column}`;
+    if (sourceMap === undefined) return { path: this.path, line, column };
     this.#places ??= new SourceMap(JSON.parse(sourceMap));
     const entry = this.#places.findEntry(line - 1, column - 1);
     if (!("originalSource" in entry) || entry.generatedLine !== line - 1 || !entry.originalSource) return undefined;
-    const source = relative(this.#base, this.#pathOf(entry.originalSource));
-    return `${source}:${entry.originalLine + 1}:${entry.originalColumn + 1}`;
+    return { path: this.#pathOf(entry.originalSource), line: entry.originalLine + 1, column: entry.originalColumn + 1 };
   }
 
   #pathOf(source: string): string {

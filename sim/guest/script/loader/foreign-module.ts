@@ -28,6 +28,16 @@ export function checkAttributes(path: string, attributes: object, isLenient: boo
     fail("MISSING", `Module "${name}" needs an import attribute of "type: json"`);
 }
 
+/** Returns the attributes in the second argument of `import()`. @throws TypeError as V8 does */
+export function attributesIn(options: unknown = {}): object {
+  if (Object(options) !== options) throw new TypeError("The second argument to import() must be an object");
+  const { with: attributes = {} } = Object(options);
+  if (Object(attributes) !== attributes) throw new TypeError("The 'with' option must be an object");
+  if (Object.values(attributes).some((it) => typeof it !== "string"))
+    throw new TypeError("Import attribute value must be a string");
+  return attributes;
+}
+
 /** A module that is no ES module. */
 export interface ForeignModule {
   readonly namespace: object;

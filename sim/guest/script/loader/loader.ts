@@ -15,7 +15,14 @@ import type { ScriptProcess } from "../loop/process.ts";
 import type { ScriptProgram } from "../program.ts";
 import { CompiledFile, type Scope } from "./compiled-file.ts";
 import { EsModule, type Imported } from "./es-module.ts";
-import { builtInModule, checkAttributes, type ForeignModule, moduleOfBuild, moduleOfNode } from "./foreign-module.ts";
+import {
+  attributesIn,
+  builtInModule,
+  checkAttributes,
+  type ForeignModule,
+  moduleOfBuild,
+  moduleOfNode,
+} from "./foreign-module.ts";
 import { isHidden, type RequestKind } from "./resolve.ts";
 import { isOfPackage, upwardsFrom } from "./surroundings.ts";
 
@@ -115,10 +122,14 @@ export class Loader {
     const isPlace = (it: unknown): boolean => typeof it === "string" || it instanceof URL;
     if (!isPlace(specifier) || !isPlace(base)) return check(findPackageJSON, given);
     const [name, from] = [pathAt(specifier), pathAt(base)];
-    const path = /^[./]/.test(name)
-      ? resolvePath(dirname(from), name, "noop.js")
-      : this.#resolved(name, from, "import");
-    return this.#parts.program.manifestOf(path, this.#parts.outside);
+    const { program, outside } = this.#parts;
+    if (!/^[./]/.test(name)) return program.manifestOf(this.#resolved(name, from, "import"), outside);
+    const path = resolvePath(from.endsWith("/") ? from : dirname(from), name);
+    // Node does not look for a folder whose URL ends with a slash.
+    const isFolder = /(?:^|\/)\.{0,2}$/.test(name);
+    if (!isFolder && !(path in program.script.modules) && !fs.existsSync(path))
+      throw this.#missing(name, from, "import");
+    return program.manifestOf(join(path, "noop.js"), outside);
   };
 
   /** For an `import()` in a text that the program gives to `eval` or `Function`. */
@@ -201,7 +212,7 @@ export class Loader {
   #importerOf(from: CompiledFile) {
     const load = (given: unknown, options?: unknown): Promise<unknown> =>
       Promise.resolve().then(() => {
-        const module = this.#importOf(String(given), from, Object(options).with);
+        const module = this.#importOf(String(given), from, attributesIn(options));
         return this.#evaluated(module)?.then(() => module.namespace) ?? module.namespace;
       });
     load.source = (): never => this.#owner.refuse("imports the source of a module");
@@ -284,9 +295,13 @@ export class Loader {
     const target = this.#targetOf(specifier, from, kind);
     if (target !== undefined) return target;
     if (specifier.startsWith("data:")) this.#owner.refuse("imports a data: URL");
+    throw this.#missing(specifier, from, kind);
+  }
+
+  #missing(specifier: string, from: string, kind: RequestKind): Error {
     const path = specifier.startsWith("file:") ? fileURLToPath(specifier) : resolvePath(dirname(from), specifier);
     const isOwn = /^[./]|^file:/.test(specifier) && !isOfPackage(path) && this.#parts.project.covers(path);
-    throw missingModule(this.#owner, specifier, { importer: this.#nameOf(from), isImport: kind === "import", isOwn });
+    return missingModule(this.#owner, specifier, { importer: this.#nameOf(from), isImport: kind === "import", isOwn });
   }
 
   /** As in a stack. */

@@ -6,7 +6,7 @@
 import process from "node:process";
 import timers from "node:timers/promises";
 import { promisify, stripVTControlCharacters } from "node:util";
-import { check } from "../../../sandbox/dry-run.ts";
+import { check, requiringThis } from "../../../sandbox/dry-run.ts";
 import { nsPerMs } from "../../machine/timeline.ts";
 import { phases, type ScriptProcess } from "./process.ts";
 
@@ -160,10 +160,10 @@ export class Timers {
       areRight(ms, options)
         ? this.#repeat(delayMsOf(ms), value, options)
         : check(real.setInterval, [ms, value, options]),
-    scheduler: {
+    scheduler: requiringThis(real.scheduler, "wait yield", {
       wait: (ms?: unknown, options?: WaitOptions): unknown => this.promises.setTimeout(ms, undefined, options),
       yield: () => this.#wait(0, undefined),
-    },
+    }),
   };
 
   #set(work: Work, values: readonly unknown[], delayMs: number, repeats: boolean): Timeout {

@@ -29,6 +29,8 @@ interface Channel {
 
 const newChannel = (): Channel => ({ servers: ["127.0.0.53"], cancels: 0 });
 const ttlSeconds = 60;
+/** Both modules of a process share this setting. Each name has one address, so it changes no answer. */
+const orders = new WeakMap<ScriptProcess, string>();
 
 /** The types of records that this release of Node can ask for, by the names of their functions. */
 const types = new Map(
@@ -83,7 +85,10 @@ function ask(owner: ScriptProcess, channel: Channel, question: Question, given: 
 }
 
 /** @param query does the work of each function that asks a question */
-function moduleOf(query: (channel: Channel, questionOf: (...given: never[]) => Question, given: unknown[]) => unknown) {
+function moduleOf(
+  owner: ScriptProcess,
+  query: (channel: Channel, questionOf: (...given: never[]) => Question, given: unknown[]) => unknown,
+) {
   const channels = new WeakMap<object, Channel>();
   const shared = newChannel();
   const channelOf = (resolver: unknown): Channel => channels.get(Object(resolver)) ?? shared;
@@ -119,18 +124,17 @@ function moduleOf(query: (channel: Channel, questionOf: (...given: never[]) => Q
     }
   }
   Object.assign(Resolver.prototype, functions);
-  // Each name has one address, so no order matters.
-  let order = "verbatim";
+  const getDefaultResultOrder = (): string => orders.get(owner) ?? "verbatim";
   const setDefaultResultOrder = (given: string): void => {
     if (!["verbatim", "ipv4first", "ipv6first"].includes(given)) check(dns.setDefaultResultOrder, [given]);
-    order = given;
+    orders.set(owner, given);
   };
-  return { ...functions, Resolver, getDefaultResultOrder: () => order, setDefaultResultOrder };
+  return { ...functions, Resolver, getDefaultResultOrder, setDefaultResultOrder };
 }
 
 /** The parts of node:dns other than `lookup`. */
 export const dnsOf = (owner: ScriptProcess): object =>
-  moduleOf((channel, make, given) => {
+  moduleOf(owner, (channel, make, given) => {
     const done = given.length > 1 ? given.pop() : undefined;
     const question: Question = Reflect.apply(make, undefined, given);
     requireCallback(done);
@@ -139,7 +143,7 @@ export const dnsOf = (owner: ScriptProcess): object =>
 
 /** The parts of node:dns/promises other than `lookup`. */
 export const dnsPromisesOf = (owner: ScriptProcess): object =>
-  moduleOf((channel, make, given) => {
+  moduleOf(owner, (channel, make, given) => {
     const question: Question = Reflect.apply(make, undefined, given);
     return new Promise((resolve, reject) =>
       ask(owner, channel, question, (error, records) => (error ? reject(error) : resolve(records))),

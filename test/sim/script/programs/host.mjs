@@ -11,9 +11,13 @@ console.log(date.setHours(23), date.setDate(9), date.setYear(99), date.getTimezo
 for (const text of [
   ...["2020", "2020-05-06", "2020-05-06T07:08", "2020-05-06T07:08:09.1Z", "2020-05-06T07:08+01:00", "2020-05-06 07:08", "2020-5-6"],
   ...["May 6, 2020", "5/6/2020 7:08 PM", "6 May 2020 07:08 EST", "Wed May 6 07:08:09 2020 +0200", "2020-05-06 07:08:09-03", "none"],
-  ...["Wed May 06 2020 07:08:09 GMT+0545 (Nepal Time)", "May 6 2020 (UTC)", "2020-05-06 07:08Z"],
+  ...["Wed May 06 2020 07:08:09 GMT+0545 (Nepal Time)", "May 6 2020 (UTC)", "2020-05-06 07:08Z", "EST 1/2/2020", "z 1 2 2020", "0012-13-01", "0012-01-45"],
 ])
   console.log(text, Date.parse(text), new Date(text).getTime());
+for (const value of [["2020-01-02 10:00"], Object("1/2/2020"), { [Symbol.toPrimitive]: (hint) => `${hint} 1/2/2020` }, Object(5), new Date(7)])
+  console.log(new Date(value).getTime());
+// The clocks of Kathmandu skipped this time.
+console.log(Temporal.PlainDateTime.from("1986-01-01T00:05").toLocaleString(), Temporal.PlainTime.from("00:05").toLocaleString());
 console.log((1234.5).toLocaleString(), 12345n.toLocaleString(), [1234.5].toLocaleString(), "i".toLocaleUpperCase(), "I".toLocaleLowerCase([]));
 console.log("ı".localeCompare("i"), ["ç", "cz"].sort(new Intl.Collator().compare), navigator.language, navigator.languages);
 for (const name of ["DateTimeFormat", "NumberFormat", "PluralRules", "RelativeTimeFormat", "ListFormat", "Segmenter", "DurationFormat"])
