@@ -13,7 +13,10 @@ export class Answers {
   hasCaughtUp = false;
   readonly #member: Member;
   readonly #validTicks: number;
-  readonly #last = new Map<MemberId, { readonly reply: HelloReply; readonly tick: number }>();
+  readonly #last = new Map<
+    MemberId,
+    { readonly reply: HelloReply; readonly tick: number; readonly isBinding: boolean }
+  >();
 
   constructor(member: Member, config: MemberConfig) {
     this.#member = member;
@@ -24,9 +27,10 @@ export class Answers {
     return this.#last.size === 0;
   }
 
-  received(reply: HelloReply): void {
+  /** @param isBinding false: the process may drop this answer, because it does not know the sender */
+  received(reply: HelloReply, { isBinding }: { readonly isBinding: boolean }): void {
     if (reply.incarnation === this.#member.disk.incarnation)
-      this.#last.set(reply.from, { reply, tick: this.#member.ticks });
+      this.#last.set(reply.from, { reply, tick: this.#member.ticks, isBinding });
   }
 
   /** Whether a member that still answers has a more up-to-date log. */
@@ -39,8 +43,8 @@ export class Answers {
   /** What the members have held when they answered. A member that has become silent cannot lead. */
   holdings(ledger: Ledger): Holding[] {
     if (this.hasCaughtUp || !this.#member.hasLostState) return [];
-    return [...this.#last.values()].flatMap(({ reply, tick }) => {
-      const holding = ledger.holdingOf(reply);
+    return [...this.#last.values()].flatMap(({ reply, tick, isBinding }) => {
+      const holding = isBinding ? ledger.holdingOf(reply) : undefined;
       return holding === undefined ? [] : { ...holding, canLead: holding.canLead && this.#isRecent(tick) };
     });
   }

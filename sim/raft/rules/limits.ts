@@ -88,6 +88,9 @@ export function checkRecoveryIsPossible(members: readonly Member[], history: His
       : new LimitReached(`${reason}, and a committed entry is on no disk`);
   if (!hasQuorum(history.state.configuration, (id) => !history.of(id).member.hasDiverged))
     throw blocked("no quorum exists without a member that refuses to start");
+  const isOnVoter = members.some((one) => isVoter(history.state.configuration, one.id) && holdsCommitted(one, history));
+  if (!isOnVoter && members.some(({ raft }) => raft?.obstacle?.type === "holder"))
+    throw blocked("no voter has the last committed entry, and a member has reported it");
   const isWaiting = ({ mayLackState, isOnlyInDoubt }: Member): boolean => mayLackState || isOnlyInDoubt;
   if (!members.some(isWaiting)) return;
   const hasDoubts = members.some(({ isOnlyInDoubt }) => isOnlyInDoubt);

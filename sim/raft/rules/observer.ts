@@ -35,8 +35,10 @@ export class Observer implements ProcessObserver {
 
   received(message: RaftMessage): void {
     const { raft, answers } = this.#subject;
-    if (message.type === "helloReply" && (raft.recovery !== undefined || isListed(raft.configuration, message.from)))
-      answers.received(message);
+    if (message.type === "helloReply")
+      answers.received(message, {
+        isBinding: raft.recovery !== undefined || isListed(raft.configuration, message.from),
+      });
     this.#strict?.received(message);
   }
 

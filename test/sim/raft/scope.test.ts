@@ -74,6 +74,7 @@ const limitsOfPlans: { readonly [name: string]: string } = {
   "former-voter-answers-for-a-sole-voter.json":
     "an old copy is from a time when its member was the sole voter, and no later voter answers",
   "entries-are-only-on-a-learner.json": "no leader works after a loss of state that no member has noticed",
+  "learner-stops-voters-in-doubt.json": "no voter has the last committed entry, and a member has reported it",
   "former-voter-is-cut-off.json": "a former voter knows of a lost vote, and has not answered",
   "election-is-on-no-disk.json": "too many voters have old copies of their disks",
   "reported-log-exists-nowhere.json":
