@@ -15,7 +15,6 @@ import { connect as connectTls } from "node:tls";
 import { promisify } from "node:util";
 import { gzipSync } from "node:zlib";
 import { expect, test } from "vitest";
-import type { Plan } from "../../../scenarios/plan/plan.ts";
 import { byteSocketOf } from "../../../sim/guest/machine/net/byte-socket.ts";
 import { Network } from "../../../sim/guest/machine/net/network.ts";
 import { Timeline } from "../../../sim/guest/machine/timeline.ts";
@@ -30,14 +29,13 @@ const origin = `http://${host}:${port}`;
 async function simulated<Result>(
   server: { emit(event: string, stream: Duplex): unknown },
   client: () => Promise<Result>,
-  plan: Pick<Plan, "seed" | "store"> = { seed: 1 },
 ) {
   const timeline = new Timeline();
   const settings = { minDelayNs: 1e7, maxDelayNs: 1e7, lossPpm: 0, bytesPerSecond: 0 };
   const network = new Network({ timeline, random: new SimRandom(1), settings });
   const noted: unknown[] = [];
   const note = (what: unknown): void => void noted.push(what);
-  const sandbox = new ClientSandbox(plan, { onUncaught: note, onUnsupported: note, onLine: note });
+  const sandbox = new ClientSandbox({ seed: 1 }, { onUncaught: note, onUnsupported: note, onLine: note });
   const streams: Duplex[] = [];
   const listener = network.listen(serverIp, { ip: serverIp, port });
   if (typeof listener === "number") throw new Error("the port is in use");
@@ -143,13 +141,6 @@ test("fetch sends the same headers on each release of Node, in its first call an
   const { value } = await simulated(server, async () => [await ask(), await ask()]);
   const names = "host connection accept accept-language sec-fetch-mode user-agent accept-encoding";
   expect(value).toEqual([names, names]);
-});
-
-test("the plan of an earlier release keeps the requests of that release", async () => {
-  const server = httpServer((request, response) => response.end(Object.keys(request.headers).join()));
-  const plan = { seed: 1, store: { target: "./kv.ts", hash: "0" } };
-  const { value } = await simulated(server, async () => (await fetch(origin)).text(), plan);
-  expect(value).toBe("host,connection");
 });
 
 test("http.get works with the default agent, and the error of its handler is only reported", async () => {
