@@ -55,7 +55,10 @@ export const nativeWatches = probed("the watches of files", (): object => {
   return prototype;
 });
 
-export const jobClassesOf = ({ ReadFileJob, WriteFileJob }: NativeFiles): readonly JobClass[] => [ReadFileJob, WriteFileJob];
+export const jobClassesOf = ({ ReadFileJob, WriteFileJob }: NativeFiles): readonly JobClass[] => [
+  ReadFileJob,
+  WriteFileJob,
+];
 
 /** A native function has no prototype. */
 const isClass = (member: unknown): member is { readonly prototype: object } =>

@@ -3,10 +3,10 @@
  */
 
 import dns, { type LookupAddress, type LookupOptions } from "node:dns";
-import { check } from "../../../sandbox/dry-run.ts";
 import { type AddressInfo, isIP, isIPv4 } from "node:net";
 import { nextTick } from "node:process";
 import { promisify } from "node:util";
+import { check } from "../../../sandbox/dry-run.ts";
 import { type Address, anyIp, ipText, loopback6 } from "../../machine/net/addresses.ts";
 import { families } from "../../machine/net/guest-socket.ts";
 import { phases, type ScriptProcess } from "../loop/process.ts";
