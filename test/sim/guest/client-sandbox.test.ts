@@ -15,6 +15,7 @@ import { connect as connectTls } from "node:tls";
 import { promisify } from "node:util";
 import { gzipSync } from "node:zlib";
 import { expect, test } from "vitest";
+import { WebSocketServer } from "ws";
 import { byteSocketOf } from "../../../sim/guest/machine/net/byte-socket.ts";
 import { Network } from "../../../sim/guest/machine/net/network.ts";
 import { Timeline } from "../../../sim/guest/machine/timeline.ts";
@@ -141,6 +142,23 @@ test("fetch sends the same headers on each release of Node, in its first call an
   const { value } = await simulated(server, async () => [await ask(), await ask()]);
   const names = "host connection accept accept-language sec-fetch-mode user-agent accept-encoding";
   expect(value).toEqual([names, names]);
+});
+
+test("the frames of the global WebSocket have no random mask", async () => {
+  const server = httpServer();
+  const sockets = new WebSocketServer({ server });
+  const frames: Buffer[] = [];
+  sockets.on("connection", (socket, { socket: stream }) => {
+    stream.prependListener("data", (bytes: Buffer) => frames.push(Buffer.from(bytes)));
+    socket.on("message", (bytes) => socket.send(String(bytes)));
+  });
+  const { value } = await simulated(server, async () => {
+    const socket = new WebSocket(origin.replace("http", "ws"));
+    await once(socket, "open");
+    socket.send("hi");
+    return (await once(socket, "message"))[0].data;
+  });
+  expect([value, Buffer.concat(frames).toString("hex")]).toEqual(["hi", "8182000000006869"]);
 });
 
 test("http.get works with the default agent, and the error of its handler is only reported", async () => {

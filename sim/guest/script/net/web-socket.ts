@@ -27,7 +27,7 @@ export function webSocketOf(owner: ScriptProcess, timers: Timers): object {
 }
 
 /** Node writes the request as text. The head of each frame then begins a write, and its content may follow in another. */
-function withoutMasks(socket: Socket): void {
+export function withoutMasks(socket: Socket): void {
   const { write } = socket;
   const frame = { mask: Buffer.alloc(4), done: 0, length: 0 };
   const unmasked = (bytes: Buffer): Buffer => {

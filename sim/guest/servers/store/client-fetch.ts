@@ -2,8 +2,11 @@
  * Lets Node's own `fetch` run in virtual time. It finds the simulated network through `net.connect`, like any client.
  * Three things would differ from one run to the next: its pool of connections, its parser, and its garbage.
  */
+import { subscribe, unsubscribe } from "node:diagnostics_channel";
+import type { Socket } from "node:net";
 import { fetchInternals, withFetchMode } from "../../../node-internals/fetch.ts";
 import { replace } from "../../../sandbox/replace.ts";
+import { withoutMasks } from "../../script/net/web-socket.ts";
 import { shortFetch } from "./client-short-fetch.ts";
 
 const nodeFetch = fetch;
@@ -11,6 +14,15 @@ const nodeFetch = fetch;
 const clearTimings = (): void => Reflect.apply(clearResourceTimings, realPerformance, []);
 const realPerformance = performance;
 const { clearResourceTimings } = performance;
+
+const requestSent = "undici:client:sendHeaders";
+
+/** The global `WebSocket` uses the same pool, and would mask its frames with real random bytes. */
+function unmaskWebSocket(message: unknown): void {
+  const { request, socket }: { readonly request: { readonly upgrade?: unknown }; readonly socket: Socket } =
+    Object(message);
+  if (request.upgrade === "websocket") withoutMasks(socket);
+}
 
 /** Gives `fetch` an empty pool. @returns a function that restores the earlier one */
 export function useNodeFetch(): () => void {
@@ -28,7 +40,9 @@ export function useNodeFetch(): () => void {
   };
   const poolOf = () => (uses(pool) ? pool : undefined);
   const restoreFetch = replace(globalThis, { fetch: shortFetch(keeping, poolOf) });
+  subscribe(requestSent, unmaskWebSocket);
   return () => {
+    unsubscribe(requestSent, unmaskWebSocket);
     restoreFetch();
     restorePool();
   };
