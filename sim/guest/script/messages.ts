@@ -334,8 +334,12 @@ export function channelsOf(owner: ScriptProcess): object {
   return { MessageChannel, MessagePort: ShownPort, BroadcastChannel };
 }
 
+/** They stand for objects that Node can clone, such as `process.env`. Only such a value itself is copied, not a part of another. */
+export const cloneableProxies = new WeakSet<object>();
+
 /** The global `structuredClone`. Node's own function does not know these ports. */
 export function cloneWithPorts(...given: Parameters<typeof structuredClone>): unknown {
+  if (cloneableProxies.has(Object(given[0]))) return realClone({ ...Object(given[0]) }, given[1]);
   const moved = given[1]?.transfer;
   return Array.isArray(moved) && moved.some((it) => inboxes.has(it))
     ? copyOf(given[0], moved).data

@@ -24,6 +24,7 @@ import { isUsualSetting } from "./locale.ts";
 import { ended, type Lifecycle, phases, type ScriptProcess } from "./loop/process.ts";
 import { fileErrorOf } from "./loop/system-errors.ts";
 import { requireCallback, requireString } from "./loop/timers.ts";
+import { cloneableProxies } from "./messages.ts";
 import { picked, refusing } from "./refusals.ts";
 
 /** What `process` is made of. */
@@ -69,6 +70,7 @@ export class ProcessObject implements Lifecycle {
       exitCode: exitCodeProperty(),
       mainModule: { get: parts.mainModule, set: () => undefined },
     });
+    for (const name of ["on", "addListener", "prependListener"] as const) own[name] = withCatchableSignals(own[name]);
     this.process = refusing(owner, "process", real, own);
   }
 
@@ -266,13 +268,23 @@ function factsOf(owner: ScriptProcess, { words, variables, clocks, files }: Proc
   };
 }
 
+/** No process can catch these two signals. `once` calls `on`. */
+const withCatchableSignals = <Self, Given extends [name: string | symbol, ...unknown[]]>(
+  add: (this: Self, ...given: Given) => Self,
+) =>
+  function (this: Self, ...given: Given): Self {
+    if (given[0] !== "SIGKILL" && given[0] !== "SIGSTOP") return add.apply(this, given);
+    const details = { errno: -constants.errno.EINVAL, code: "EINVAL", syscall: "uv_signal_start" };
+    throw Object.assign(new Error("uv_signal_start EINVAL"), details);
+  };
+
 /** As `process.env`, which has only strings in ordinary properties. */
 function variablesOf(owner: ScriptProcess, environment: object): object {
   const set = (target: object, name: string | symbol, value: unknown): boolean => {
     if (name === "TZ") checkSetting(owner, name, String(value));
     return Reflect.set(target, name, `${value}`);
   };
-  return new Proxy(environment, {
+  const variables = new Proxy(environment, {
     set,
     defineProperty(target, name, descriptor) {
       const { value, writable, enumerable, configurable } = descriptor;
@@ -284,6 +296,8 @@ function variablesOf(owner: ScriptProcess, environment: object): object {
       throw Object.assign(new TypeError(`'process.env' ${problem}`), { code: "ERR_INVALID_OBJECT_DEFINE_PROPERTY" });
     },
   });
+  cloneableProxies.add(variables);
+  return variables;
 }
 
 function checkSetting(owner: ScriptProcess, name: string, value: string): void {

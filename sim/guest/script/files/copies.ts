@@ -23,6 +23,11 @@ function checkCopy(from: unknown, to: unknown, options: unknown): void {
 const errorOf = (code: string, text: string, path: string): Error =>
   Object.assign(new Error(`${text}: ${path}`), { code: `ERR_FS_${code}`, syscall: "cp", path });
 
+const promiseOfFilter = (): Error =>
+  Object.assign(new TypeError("The filter of cpSync must return a boolean, and has returned a promise"), {
+    code: "ERR_INVALID_RETURN_VALUE",
+  });
+
 function* copy(call: Call, from: string, to: string, options: CopyOptions): Steps {
   const { filter, dereference, recursive, force = true, errorOnExist } = options;
   const isWanted: boolean = filter === undefined || (yield filter(from, to));
@@ -87,6 +92,9 @@ export const copyFunctions = {
     checkCopy(from, to, options);
     const call: Call = (name, ...given) => Reflect.get(fs, `${name}Sync`)(...given);
     const steps: Generator = copy(call, pathTextOf(from), pathTextOf(to), options);
-    for (let step = steps.next(); !step.done;) step = steps.next(step.value);
+    for (let step = steps.next(); !step.done;) {
+      if (step.value instanceof Promise) throw promiseOfFilter();
+      step = steps.next(step.value);
+    }
   },
 };

@@ -33,6 +33,8 @@ for (const [number, work] of [
   () => findPackageJSON("./none.js", import.meta.url), () => findPackageJSON("./none/", import.meta.url), () => findPackageJSON("./host.mjs", import.meta.url),
   () => findPackageJSON("../programs", import.meta.url), () => load(5), () => load({ with: null }), () => load({ with: { type: 5 } }), () => load({}),
   () => Object.defineProperty(process.env, "A", { get: none }), () => Object.defineProperty(process.env, "A", { value: "1" }),
+  () => structuredClone(process.env), () => process.on("SIGKILL", none), () => process.once("SIGSTOP", none),
+  () => fs.cpSync("f", "g", { filter: async () => true }),
   () => locks.request("a", null, none), () => locks.request("a", none, undefined),
 ].entries()) await attempt(work, number);
 function load(options) { return import("node:os", options); }
