@@ -123,7 +123,9 @@ test.each([
   const drill = `drill steady --seeds 3${jobs} --target etcd --shard 1/1 --json --out out`;
   const { code, stdout } = await faultline(drill, { FAULTLINE_ETCD: "/bin/false" });
   expect([code, stdout.trim().split("\n").length]).toEqual([3, started]);
-  expect(existsSync(join(directory, "out", "shard-1-of-1.json"))).toBe(false);
+  // The shard keeps its runs, but is not finished.
+  const merged = await faultline("merge out --out merged");
+  expect(merged).toMatchObject({ code: 3, stdout: expect.stringContaining("shard 1 of 1 is missing") });
 });
 
 test("a merge has the verdict of one search over all runs, and lists the unknown ones", async () => {
