@@ -125,7 +125,7 @@ test.each([
   expect([code, stdout.trim().split("\n").length]).toEqual([3, started]);
   // The shard keeps its runs, but is not finished.
   const merged = await faultline("merge out --out merged");
-  expect(merged).toMatchObject({ code: 3, stdout: expect.stringContaining("shard 1 of 1 is missing") });
+  expect(merged).toMatchObject({ code: 1, stdout: expect.stringContaining("shard 1 of 1 is missing") });
 });
 
 test("a merge has the verdict of one search over all runs, and lists the unknown ones", async () => {
