@@ -3,6 +3,7 @@
  */
 import { reportLineOf, runTrial, type TriedRun, type WarnedTrial } from "../../../reports/campaign/trial.ts";
 import { UsageError } from "../../../reports/exit-code.ts";
+import { linesOfDoubts } from "../../../reports/explain/doubt-text.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 import { hasCrashed, type Trial } from "../../../scenarios/store/trial.ts";
 import { ClusterError, RecurringError } from "../../cluster/cluster-error.ts";
@@ -37,7 +38,7 @@ export async function drillTrialOnServedDisks(trial: Trial, options: TrialOption
 export const linesOfTrial = async (target: string, warned: WarnedTrial | undefined): Promise<string[]> =>
   warned === undefined
     ? [`${target} works: its nodes start, its calls have their effects, and its checks hold without faults`]
-    : [await reportLineOf(warned), warned.warning];
+    : [...linesOfDoubts(warned.run), await reportLineOf(warned), warned.warning];
 
 async function tryPlan(
   plan: Plan,

@@ -146,6 +146,10 @@ const offeredOptions = sourceFiles(["chaos/member"])
   .filter(({ path }) => /member\/(http\/|web\/|v2\/|calls\/health)/.test(path))
   .flatMap(({ code }) => code.match(readOption) ?? []);
 const otherOptions: Reasons = [
+  [
+    /^(sec-|accept-language$|user-agent$)/,
+    "they only reveal a browser; test/chaos/member/leaks.real.test.ts sends them",
+  ],
   [/^x-server-/, "a stock etcd sends them to the peer port"],
   [/^(content-length|transfer-encoding)$/, "the HTTP client adds one of them to each request with a body"],
 ];

@@ -69,8 +69,14 @@ describe("a bad store file", () => {
 test("a probe names the faults that cannot test a store, and takes false from a write as no acknowledgement", async () => {
   const refusing = `except: { slowDisk: "a reason" },
     write: (map, key, value) => !key.startsWith("w") && map.set(key, value),`;
-  const { code, stdout, stderr } = await drill("--probe --target s.ts", { "s.ts": storeFile(refusing) });
-  expect(code, stderr).toBe(0);
+  const allowing = 'allowErrors: ["it returned false"]';
+  const probe = (more: string) => drill("--probe --target s.ts", { "s.ts": storeFile(more) });
+  expect(await probe(refusing)).toMatchObject({
+    code: 1,
+    stdout: expect.stringContaining(`write ${allowing} in s.ts`),
+  });
+  const { code, stdout, stderr } = await probe(`${refusing} ${allowing},`);
+  expect(code, stdout + stderr).toBe(0);
   expect(stdout).toMatch(/\ns\.ts: no node has a file [^\n]*\n$/);
   expect(stdout).not.toMatch(/etcd|simulator|Faultline/);
   expect(stdout).toMatch(/slow sync +no +the store file excludes it/);
