@@ -27,9 +27,15 @@ test("the examples of runScenario pass, and the drill makes its three faults", a
     join(cwd, "vitest.config.mjs"),
     "export default { test: { server: { deps: { external: [/\\.js$/] } } } };",
   );
-  const words = ["node_modules/vitest/vitest.mjs", "run", "--reporter=json", "--maxWorkers=1"];
-  const { stdout, stderr } = await promisify(execFile)(process.execPath, words, { cwd });
-  expect(JSON.parse(stdout)).toMatchObject({ numPassedTests: 3, success: true });
+  const words = [
+    "node_modules/vitest/vitest.mjs",
+    "run",
+    "--reporter=json",
+    "--outputFile=tests.json",
+    "--maxWorkers=1",
+  ];
+  const { stderr } = await promisify(execFile)(process.execPath, words, { cwd });
+  expect(JSON.parse(readFileSync(join(cwd, "tests.json"), "utf8"))).toMatchObject({ numPassedTests: 3, success: true });
   expect(stderr).not.toContain("warning");
   const { faultCounts } = JSON.parse(
     readFileSync(join(cwd, "reports/out/kill-partition-restore-1-faultline/verdict.json"), "utf8"),
