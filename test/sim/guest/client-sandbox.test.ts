@@ -145,7 +145,7 @@ test("fetch sends the same headers on each release of Node, in its first call an
 });
 
 test("the frames of the global WebSocket have no random mask", async () => {
-  const server = httpServer();
+  const server = httpServer(() => undefined);
   const sockets = new WebSocketServer({ server });
   const frames: Buffer[] = [];
   sockets.on("connection", (socket, { socket: stream }) => {
