@@ -166,7 +166,7 @@ export class LmdbBackend implements Backend {
   #storedLent(bucket: Bucket, key: Bytes): Bytes | undefined {
     const { databases, records } = this.#environment;
     const lent = databases[bucket].getBinaryFast(key);
-    if (lent !== undefined) return records.open(bucket, key, new Uint8Array(lent.buffer, lent.byteOffset, lent.length));
+    if (lent !== undefined) return records.open(bucket, key, lent);
     records.checkAbsent({ bucket, database: databases[bucket], key });
     return undefined;
   }

@@ -42,8 +42,8 @@ export function crc32cBy(
   bytes: Uint8Array,
   { from, to }: { readonly from: number; readonly to: number },
 ): number {
-  const isDelegated = checksum !== undefined && to - from >= delegatedBytesMin;
-  return isDelegated ? checksum(bytes.subarray(from, to)) : signedCrc(bytes, from, to, 0) >>> 0;
+  if (checksum === undefined || to - from < delegatedBytesMin) return signedCrc(bytes, from, to, 0) >>> 0;
+  return checksum(to - from === bytes.length ? bytes : bytes.subarray(from, to));
 }
 
 /**

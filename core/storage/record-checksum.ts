@@ -40,7 +40,8 @@ export function openRecord(
 ): Uint8Array | undefined {
   const end = stored.length - recordChecksumBytes;
   if (end < 0) return undefined;
-  const value = stored.subarray(0, end);
+  // Unlike `subarray`, this gives a plain array for a Buffer too.
+  const value = new Uint8Array(stored.buffer, stored.byteOffset, end);
   const sum =
     (stored[end] as number) |
     ((stored[end + 1] as number) << 8) |

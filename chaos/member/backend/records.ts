@@ -75,7 +75,8 @@ export class RecordReader {
    * @throws DamagedBackend
    */
   open(bucket: Bucket, key: Bytes, stored: Bytes): Bytes {
-    return this.format === 1 ? stored : this.#checked(bucket, key, stored);
+    if (this.format === 1) return new Uint8Array(stored.buffer, stored.byteOffset, stored.length);
+    return this.#checked(bucket, key, stored);
   }
 
   /**
