@@ -14,6 +14,9 @@ import { bundle, plantingPlugin } from "./bundle.ts";
 import { cleaningUp } from "./clean-ups.ts";
 import { checkout, type PlantedBug } from "./planted-bugs.ts";
 
+/** Enough for a message and all its stacks, also in a checkout with a long path. */
+const errorsLengthMax = 20_000;
+
 /** How a command ended. */
 export interface CommandRun {
   /** Undefined when a signal ended the command. */
@@ -88,7 +91,7 @@ export class PlantedCopy {
     const command = spawn(process.execPath, ["main.mjs", ...args], options);
     let errors = "";
     command.stderr.on("data", (text: Buffer) => {
-      errors = `${errors}${text.toString()}`.slice(-2_000);
+      errors = `${errors}${text.toString()}`.slice(-errorsLengthMax);
     });
     const ended = new Promise<number | null>((resolve) => command.on("close", resolve));
     const end = (): void => void command.kill("SIGKILL");

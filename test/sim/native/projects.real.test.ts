@@ -87,6 +87,9 @@ describe.skipIf(reason)(`a project${reason ? ` (${reason})` : ""}`, () => {
   );
 
   test("repeats its trial only once, and the replay of an earlier plan names a changed file", async () => {
+    // The digest is the same in each folder, so the user's cache would know it from an earlier run of this test.
+    vi.stubEnv("FAULTLINE_CACHE", temporaryFolder({}));
+    onTestFinished(() => void vi.unstubAllEnvs());
     const store = storeAfter(". HERE/main.sh");
     const folder = temporaryFolder({ "store.mjs": store, "short.mjs": scenario, "part.sh": "echo one" });
     writeFileSync(join(folder, "main.sh"), `. ${folder}/part.sh`);
