@@ -10,7 +10,7 @@ COPY package*.json ./
 # the development packages although it omits them.
 RUN npm pkg delete scripts devDependencies && npm install --omit=dev --ignore-scripts --no-audit --no-fund
 COPY dist dist
-COPY entry/bin entry/bin
+COPY chaos/package/bin chaos/package/bin
 RUN find . -type f \( -name '*.map' -o -name '*.d.ts' \) -delete \
  && chmod -R a+rX . \
  && npm install --global --prefix /opt --ignore-scripts --no-audit --no-fund .

@@ -5,9 +5,9 @@
  */
 import { runWithDescriptors } from "./chaos/member/ports/file-descriptors.ts";
 import { tableLines } from "./core/text.ts";
-import { loadBundled } from "./reports/cli/bundles.ts";
-import { exitCodes, runProgram } from "./reports/exit-code.ts";
-import { escapeControls } from "./reports/terminal.ts";
+import { loadBundled } from "./reports/host/bundles.ts";
+import { exitCodes, runProgram } from "./reports/host/exit-code.ts";
+import { escapeControls } from "./reports/host/terminal.ts";
 
 interface Command {
   readonly name: string;
@@ -23,10 +23,10 @@ interface Command {
   readonly run: (argv: readonly string[]) => Promise<number>;
 }
 
-const realBundle = () => loadBundled("real", () => import("./entry/commands/real-commands.ts"));
-const simulator = () => withMask(loadBundled("sim", () => import("./sim/commands/index.ts")));
+const realBundle = () => loadBundled("real", () => import("./chaos/cli/index.ts"));
+const simulator = () => withMask(loadBundled("sim", () => import("./sim/cli/index.ts")));
 const real = () => withMask(realBundle());
-const results = () => withMask(loadBundled("reports", () => import("./reports/commands.ts")));
+const results = () => withMask(loadBundled("reports", () => import("./reports/cli/index.ts")));
 
 /** Hides secrets in all that the command prints. The mask comes from the bundle, because its modules would load slowly. */
 async function withMask<Bundle extends { maskTerminal(): void }>(loading: Promise<Bundle>): Promise<Bundle> {
@@ -36,7 +36,7 @@ async function withMask<Bundle extends { maskTerminal(): void }>(loading: Promis
 }
 
 async function member() {
-  const { run } = await loadBundled("etcd", () => import("./chaos/etcd.ts"));
+  const { run } = await loadBundled("etcd", () => import("./chaos/cli/etcd/etcd.ts"));
   return { run: (argv: readonly string[]) => run(argv, async (...what) => (await realBundle()).compileEtcd(...what)) };
 }
 

@@ -1,6 +1,6 @@
 /*
- * The entry point `faultline`: real clusters and members for tests and programs (entry/manual/clusters.md), and the parts
- * of a scenario file (entry/manual/scenarios.md) and of a store file (entry/manual/store-files.md).
+ * The entry point `faultline`: real clusters and members for tests and programs (docs/clusters.md), and the parts
+ * of a scenario file (docs/scenarios.md) and of a store file (docs/store-files.md).
  */
 import type { MemberOptions } from "./chaos/cluster/membership/member-options.ts";
 import type { EmbeddedMember, ListedMember } from "./chaos/cluster/membership/start-member.ts";
@@ -12,6 +12,7 @@ export type { Credentials } from "./chaos/cluster/credentials.ts";
 export type { ClusterOptions } from "./chaos/cluster/options.ts";
 export { startCluster } from "./chaos/cluster/start-cluster.ts";
 export type { User, Users } from "./chaos/cluster/users.ts";
+export type { Log } from "./chaos/member/log/log.ts";
 export {
   type Store,
   type StoreNode,
@@ -19,10 +20,9 @@ export {
   setting,
   store,
   type TransactionStep,
-} from "./chaos/drill/targets/store/api.ts";
-export type { Log } from "./chaos/member/log/log.ts";
-export * from "./scenarios/authoring/index.ts";
-export type { Faultline, ObservedNode, RaftState } from "./scenarios/invariants/observed.ts";
+} from "./chaos/targets/store/api.ts";
+export type { Faultline, ObservedNode, RaftState } from "./scenarios/run/invariants/observed.ts";
+export * from "./scenarios/search/authoring/index.ts";
 export type { EmbeddedMember, ListedMember, MemberOptions };
 
 /**

@@ -1,28 +1,28 @@
 /*
- * The entry point "faultline/sim": runs a program that uses an etcd client under faults (entry/manual/javascript-clients.md),
- * a scenario (entry/manual/scenarios.md), or kept plans (entry/manual/ci.md). This file joins the simulator with real
+ * The entry point "faultline/sim": runs a program that uses an etcd client under faults (docs/javascript-clients.md),
+ * a scenario (docs/scenarios.md), or kept plans (docs/ci.md). This file joins the simulator with real
  * processes and reports, which sim/ does not import. Each is loaded on demand.
  */
 
-import type { ReplayedRun, ReplayOptions, RunScenarioOptions, ScenarioRun } from "./entry/scenario/types.ts";
+import type { ReplayedRun, ReplayOptions, RunScenarioOptions, ScenarioRun } from "./chaos/library/types.ts";
 import { currentTest, repeatOf, type TestName } from "./reports/explain/program/current-test.ts";
 import type { Scenario } from "./scenarios/plan/scenario.ts";
-import type { SimulateOptions } from "./sim/program/options.ts";
-import type { Environment, SimulatedRun, SimulatedRuns } from "./sim/program/run-campaign.ts";
-import type { Program } from "./sim/program/simulation.ts";
+import type { SimulateOptions } from "./sim/targets/client/options.ts";
+import type { Environment, SimulatedRun, SimulatedRuns } from "./sim/targets/client/run-campaign.ts";
+import type { Program } from "./sim/targets/client/simulation.ts";
 
-export { at } from "./scenarios/authoring/moment.ts";
-export type { Untested } from "./scenarios/findings/untested.ts";
-export type { ClientFault, MessageMoment, ProcessFault, ProgramFault } from "./scenarios/program/faults.ts";
-export { MisuseError } from "./scenarios/program/misuse.ts";
-export type { ProgramRule } from "./scenarios/program/rules/concern.ts";
-export { HostError } from "./scenarios/program/run-errors.ts";
-export type { ProgramFaultKind } from "./scenarios/program/seeds/program-faults.ts";
-export type { User, Users } from "./scenarios/program/users.ts";
-export type { ClientOptions } from "./sim/program/client/channel.ts";
-export { SimulationFailure } from "./sim/program/errors.ts";
-export type { MemberSettings } from "./sim/program/member-settings.ts";
-export type { Progress } from "./sim/program/seeds.ts";
+export { at } from "./scenarios/search/authoring/moment.ts";
+export type { ClientFault, MessageMoment, ProcessFault, ProgramFault } from "./scenarios/targets/client/faults.ts";
+export { MisuseError } from "./scenarios/targets/client/misuse.ts";
+export type { ProgramRule } from "./scenarios/targets/client/rules/concern.ts";
+export { HostError } from "./scenarios/targets/client/run-errors.ts";
+export type { ProgramFaultKind } from "./scenarios/targets/client/seeds/program-faults.ts";
+export type { User, Users } from "./scenarios/targets/client/users.ts";
+export type { Untested } from "./scenarios/verdict/untested.ts";
+export type { ClientOptions } from "./sim/targets/client/client/channel.ts";
+export { SimulationFailure } from "./sim/targets/client/errors.ts";
+export type { MemberSettings } from "./sim/targets/client/member-settings.ts";
+export type { Progress } from "./sim/targets/client/seeds.ts";
 export type {
   GoOptions,
   GoProcess,
@@ -31,7 +31,7 @@ export type {
   ProgramProcess,
   Simulation,
   SpawnOptions,
-} from "./sim/program/simulation.ts";
+} from "./sim/targets/client/simulation.ts";
 export type {
   Program,
   ReplayedRun,
@@ -47,8 +47,8 @@ type SimulateAs = (test: TestName) => typeof simulate;
 
 async function load(): Promise<SimulateAs> {
   const [{ simulateIn }, { withServices }, { etcdVersion, storageVersionOf }] = await Promise.all([
-    import("./sim/program/simulate.ts"),
-    import("./chaos/program/proxy/services.ts"),
+    import("./sim/targets/client/simulate.ts"),
+    import("./chaos/targets/client/proxy/services.ts"),
     import("./chaos/member/version.ts"),
   ]);
   const reports = () => import("./reports/files/program-failure.ts");
@@ -56,7 +56,7 @@ async function load(): Promise<SimulateAs> {
     release: { version: etcdVersion, storageVersion: storageVersionOf(undefined) },
     withServices,
     async realWorld(settings) {
-      const { realWorld, discardLogs } = await import("./chaos/program/real-world.ts");
+      const { realWorld, discardLogs } = await import("./chaos/targets/client/real-world.ts");
       return { world: await realWorld(settings), discardLogs };
     },
     async userRequests(users) {
@@ -112,7 +112,7 @@ export async function runScenario(
   scenario: Scenario | string,
   options: RunScenarioOptions = {},
 ): Promise<ScenarioRun[]> {
-  return (await import("./entry/scenario/run-scenario.ts")).runScenario(scenario, options);
+  return (await import("./chaos/library/run-scenario.ts")).runScenario(scenario, options);
 }
 
 /**
@@ -125,7 +125,7 @@ export async function runScenario(
  * @throws Error when an argument is wrong, or when the plan cannot run
  */
 export async function replayPlan(path: string, options: ReplayOptions = {}): Promise<ReplayedRun> {
-  return (await import("./entry/scenario/replay.ts")).replayPlan(path, options);
+  return (await import("./chaos/library/replay.ts")).replayPlan(path, options);
 }
 
 /**
@@ -137,5 +137,5 @@ export async function replayPlan(path: string, options: ReplayOptions = {}): Pro
  * @throws Error also when the directory has no plan
  */
 export async function replayKnown(directory: string, options: ReplayOptions = {}): Promise<ReplayedRun[]> {
-  return (await import("./entry/scenario/replay.ts")).replayKnown(directory, options);
+  return (await import("./chaos/library/replay.ts")).replayKnown(directory, options);
 }

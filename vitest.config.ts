@@ -1,7 +1,7 @@
 import { join } from "node:path";
 import { defineConfig, type ViteUserConfig } from "vitest/config";
 import { parseCLI } from "vitest/node";
-import { defaultJobs } from "./sim/campaign/default-jobs.ts";
+import { defaultJobs } from "./sim/search/default-jobs.ts";
 import { compiledSources } from "./test/kit/compiled-sources.ts";
 import { costlyFiles } from "./test/kit/costly-files.ts";
 import { filesOfPart, testFiles } from "./test/kit/long-parts.ts";
@@ -19,23 +19,25 @@ const long = "test/**/*.long.test.ts";
  * All other files share their workers, so that each worker loads and optimizes the product only once.
  */
 const isolated = [
-  "test/sim/program/*.real",
+  "test/sim/targets/client/*.real",
   // The first run of a process must equal the later ones.
-  "test/sim/program/same-seed",
-  "test/sim/guest/{causes,client-sandbox,ends,go-packages,store-moments,stores}",
-  "test/sim/script/{invariants,stores}",
-  "test/sim/native/each-fault",
-  "test/sim/native/projects",
-  "test/sim/native/stores",
-  "test/harness/languages/matrix",
-  "test/harness/checks/simulated",
-  "test/budget/simulated",
+  "test/sim/targets/client/same-seed",
+  "test/sim/targets/store/{causes,ends,store-moments,stores}",
+  "test/sim/node/client/client-sandbox",
+  "test/sim/go/go-packages",
+  "test/sim/node/in-process/{invariants,stores}",
+  "test/sim/linux/each-fault",
+  "test/sim/linux/projects",
+  "test/sim/linux/stores",
+  "test/worlds/languages/matrix",
+  "test/worlds/checks/simulated",
+  "test/scenarios/run/budget/simulated",
   "test/chaos/member/{commit-notices,reserve-retries,slow-link}",
   "test/planted/reproductions",
-  "test/server/idle-load",
+  "test/core/server/idle-load",
 ].map((name) => `${name}{,.real}.test.ts`);
 /** These files seed random numbers too. They set no real timers, so they can share workers with each other. */
-const programs = "test/sim/program/*.test.ts";
+const programs = "test/sim/targets/client/*.test.ts";
 const noEngine = `unix://${join(import.meta.dirname, "no-engine.sock")}`;
 const shared = { isolate: false, setupFiles: ["./test/kit/shared-worker.ts"] };
 

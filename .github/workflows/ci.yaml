@@ -30,8 +30,8 @@ jobs:
       - shell: bash
         run: >-
           npx vitest run
-          test/sim/native/{guests,calls,sockets,disk,arm64,arm64-effects,remembered-programs,container,processor,sanitizers,debuggers,stack/c}.real.test.ts
-          test/sim/platforms/{other-processor.real,commands.long,programs.long}.test.ts
+          test/sim/linux/{guests,calls,sockets,disk,arm64,arm64-effects,remembered-programs,container,processor,sanitizers,debuggers,stack/c}.real.test.ts
+          test/sim/linux/platforms/{other-processor.real,commands.long,programs.long}.test.ts
 
   # The parts that the README expects to work on other systems.
   other-systems:
@@ -55,6 +55,6 @@ jobs:
       - run: node dist/faultline.js sim --seeds 100 --verify
       - run: node dist/faultline.js sim steady --seed 1 --out reports/out
       - run: node dist/faultline.js check reports/out/steady-1/history.jsonl
-      - run: npx vitest run test/sim/program/same-seed.test.ts test/sim/program/watch.test.ts
+      - run: npx vitest run test/sim/targets/client/same-seed.test.ts test/sim/targets/client/watch.test.ts
       - run: node dist/faultline.js drill leader-cut-off --seed 1
         if: ${{ matrix.members }}

@@ -29,7 +29,7 @@ import {
   type KeepAliveResult,
   type WatchHandlers,
   type WatchStream,
-} from "../../scenarios/drive/clients/member-client.ts";
+} from "../../scenarios/run/clients/member-client.ts";
 import { Channel } from "./channel.ts";
 
 export type { BytesResult, CallFailure, CallResult, KeepAliveResult, WatchHandlers, WatchStream };

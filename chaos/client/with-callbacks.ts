@@ -1,7 +1,7 @@
 /*
- * Gives a client the interface that the pure code of `scenarios/drive` calls.
+ * Gives a client the interface that the pure code of `scenarios/run` calls.
  */
-import type { Cancel, MemberClient } from "../../scenarios/drive/clients/member-client.ts";
+import type { Cancel, MemberClient } from "../../scenarios/run/clients/member-client.ts";
 import type { EtcdClient, Pending } from "./client.ts";
 
 /** @param broken receives the error of a call that failed without a result */

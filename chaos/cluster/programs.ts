@@ -5,8 +5,8 @@
 import { existsSync } from "node:fs";
 import { delimiter, dirname, join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
-import { bundledPrograms, isCurrent } from "../../reports/cli/bundles.ts";
-import { isExecutable } from "../../reports/paths.ts";
+import { bundledPrograms, isCurrent } from "../../reports/host/bundles.ts";
+import { isExecutable } from "../../reports/host/paths.ts";
 import type { Command } from "./link/links.ts";
 
 export const faultlineCommand = (...args: readonly string[]): Command => ({

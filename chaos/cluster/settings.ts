@@ -3,7 +3,7 @@
  */
 
 import type { PlannedMember } from "../../scenarios/plan/plan.ts";
-import { askForSettings, type MemberSettings, showsKnownFlag } from "../../scenarios/server/etcd/member-settings.ts";
+import { askForSettings, type MemberSettings, showsKnownFlag } from "../../scenarios/targets/etcd/member-settings.ts";
 import { askVersion, type MemberProgram } from "./member-program.ts";
 
 /** The flags for the settings and the further flags of a planned member, and what its program lacks. */

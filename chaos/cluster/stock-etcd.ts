@@ -5,8 +5,8 @@
 import { existsSync } from "node:fs";
 import { readFile } from "node:fs/promises";
 import { dirname, join, resolve } from "node:path";
-import { isExecutable } from "../../reports/paths.ts";
-import { etcdShutdownMsPerPeer } from "../../scenarios/drive/fault-effect.ts";
+import { isExecutable } from "../../reports/host/paths.ts";
+import { etcdShutdownMsPerPeer } from "../../scenarios/run/faults/fault-effect.ts";
 import { ClusterError, OptionError } from "./cluster-error.ts";
 import { askVersion, type Release, type StockEtcd } from "./member-program.ts";
 import { programNamed } from "./programs.ts";

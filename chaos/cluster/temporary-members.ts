@@ -3,7 +3,7 @@
  */
 
 import { existsSync, readFileSync } from "node:fs";
-import { jsonLogFlags } from "../../scenarios/server/etcd/member-settings.ts";
+import { jsonLogFlags } from "../../scenarios/targets/etcd/member-settings.ts";
 import { ClusterError } from "./cluster-error.ts";
 import type { Link, LinkState } from "./link/links.ts";
 import { ProxyLinks } from "./link/proxy-links.ts";

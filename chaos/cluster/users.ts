@@ -2,7 +2,7 @@
  * Turns a description of users into the requests that create them and enable authentication.
  */
 import type { AuthRequest } from "../../core/index.ts";
-import type { User, Users } from "../../scenarios/program/users.ts";
+import type { User, Users } from "../../scenarios/targets/client/users.ts";
 import { rangeOf } from "../ctl/etcdctl/operands.ts";
 import { OptionError, refuseUnknownOptions } from "./cluster-error.ts";
 

@@ -2,8 +2,8 @@
 /*
  * The program `faultline-etcdutl`: the same as `faultline etcdutl`.
  */
-import { loadBundled } from "../../reports/cli/bundles.ts";
-import { runProgram } from "../../reports/exit-code.ts";
+import { loadBundled } from "../../reports/host/bundles.ts";
+import { runProgram } from "../../reports/host/exit-code.ts";
 import { runWithDescriptors } from "../member/ports/file-descriptors.ts";
 
 await runProgram((argv) =>

@@ -25,8 +25,8 @@ import {
   writeFileSync,
 } from "node:fs";
 import { dirname, join, relative, resolve } from "node:path";
-import { isWithin, requireWritableDirectory } from "../../reports/files/output.ts";
-import { syncPathTo } from "../../reports/paths.ts";
+import { isWithin, requireWritableDirectory } from "../../reports/host/output.ts";
+import { syncPathTo } from "../../reports/host/paths.ts";
 import { walDirectoryOf } from "../member/bootstrap/data-directory.ts";
 import { tryLock } from "../member/bootstrap/lock.ts";
 import { makeDirectory } from "../member/bootstrap/make-directory.ts";

@@ -3,7 +3,7 @@
  * signal handlers and never ends the process.
  */
 import type { MemberId, MemberRecord } from "../../core/index.ts";
-import { nativeLibraryProblem } from "../../reports/native-library.ts";
+import { nativeLibraryProblem } from "../../reports/host/native-library.ts";
 import type { Environment } from "./flags/flag-sources.ts";
 import type { MemberFlags } from "./flags/flags.ts";
 import type { Log } from "./log/log.ts";

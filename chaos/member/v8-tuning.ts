@@ -9,7 +9,7 @@
  * A value that the operator gives to Node has priority. A member inside another program leaves V8 as it is.
  */
 import { getHeapStatistics, setFlagsFromString } from "node:v8";
-import { heapLimitBytes, nodeOptions } from "../../reports/heap-size.ts";
+import { heapLimitBytes, nodeOptions } from "../../reports/host/heap-size.ts";
 import { afterFullCollections } from "./backend/heap-limit.ts";
 
 const roomBytesMax = 64 * 1024 * 1024;

@@ -6,7 +6,7 @@ import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { parse } from "yaml";
 import { unreachable } from "../../core/index.ts";
-import type { Launch, Variables } from "../../scenarios/runbooks/runbook.ts";
+import type { Launch, Variables } from "../../scenarios/catalog/runbooks/runbook.ts";
 
 export interface LaunchCommand {
   /** For a shell. */

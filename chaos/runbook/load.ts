@@ -4,10 +4,10 @@
  */
 
 import { join } from "node:path";
-import { type PlanOutcome, PlanRunner, type PlanWorld } from "../../scenarios/drive/plan-runner.ts";
+import { clientUrl, type Site } from "../../scenarios/catalog/runbooks/site.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
-import { clientUrl, type Site } from "../../scenarios/runbooks/site.ts";
-import type { Recorder } from "../../scenarios/session/recorder.ts";
+import { type PlanOutcome, PlanRunner, type PlanWorld } from "../../scenarios/run/plan-runner.ts";
+import type { Recorder } from "../../scenarios/run/session/recorder.ts";
 import { EtcdClient } from "../client/client.ts";
 import { Transport } from "../client/transport.ts";
 import { withCallbacks } from "../client/with-callbacks.ts";

@@ -4,13 +4,7 @@
  */
 
 import { setTimeout as delay } from "node:timers/promises";
-import type { CheckResult } from "../../scenarios/check/verdict.ts";
-import { resultOf, type Violation } from "../../scenarios/check/verdict.ts";
-import { crashViolation } from "../../scenarios/drive/logs/crash-log.ts";
-import type { HistoryEvent, Operation } from "../../scenarios/history/history.ts";
-import type { Tested } from "../../scenarios/history/tested.ts";
-import type { Plan } from "../../scenarios/plan/plan.ts";
-import { checkNoFailedRequest } from "../../scenarios/runbooks/load.ts";
+import { checkNoFailedRequest } from "../../scenarios/catalog/runbooks/load.ts";
 import {
   type Answer,
   isExpected,
@@ -18,9 +12,15 @@ import {
   type Runbook,
   type Step,
   type Variables,
-} from "../../scenarios/runbooks/runbook.ts";
-import { type Site, workstationVariables } from "../../scenarios/runbooks/site.ts";
-import { Recorder } from "../../scenarios/session/recorder.ts";
+} from "../../scenarios/catalog/runbooks/runbook.ts";
+import { type Site, workstationVariables } from "../../scenarios/catalog/runbooks/site.ts";
+import type { CheckResult } from "../../scenarios/check/verdict.ts";
+import { resultOf, type Violation } from "../../scenarios/check/verdict.ts";
+import type { HistoryEvent, Operation } from "../../scenarios/history/history.ts";
+import type { Tested } from "../../scenarios/history/tested.ts";
+import type { Plan } from "../../scenarios/plan/plan.ts";
+import { crashViolation } from "../../scenarios/run/logs/crash-log.ts";
+import { Recorder } from "../../scenarios/run/session/recorder.ts";
 import { statusOf } from "../cluster/process/running-command.ts";
 import type { ProcessEnd } from "../cluster/process/supervisor.ts";
 import { checkHistory } from "../drill/observe/check-history.ts";

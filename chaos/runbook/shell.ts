@@ -6,7 +6,7 @@
 import { mkdirSync, writeFileSync } from "node:fs";
 import { delimiter, join } from "node:path";
 import { shellWord } from "../../core/text.ts";
-import type { Answer, Variables } from "../../scenarios/runbooks/runbook.ts";
+import type { Answer, Variables } from "../../scenarios/catalog/runbooks/runbook.ts";
 import type { Command } from "../cluster/link/links.ts";
 import type { MemberProgram } from "../cluster/member-program.ts";
 import { runProgram } from "../cluster/process/run-program.ts";

@@ -6,7 +6,7 @@
  * Entries at or below the compact revision count only if they are the live value of their key at the hashed revision; a
  * tombstone exactly at the compact revision never counts. If no key is live at the hashed revision, the entries that
  * compaction keeps count instead. Both rules are etcd's.
- * Source: etcd v3 API, HashKV; its test vectors are in test/mvcc/hash.test.ts.
+ * Source: etcd v3 API, HashKV; its test vectors are in test/core/mvcc/hash.test.ts.
  */
 import { utf8Encode } from "../bytes/bytes.ts";
 import { crc32c } from "../bytes/crc32c.ts";

@@ -2,9 +2,9 @@
  * The limit of a search or of shrinking. A limit in runs gives the same result on every machine; one in time does not.
  */
 
-import { hasExceededBudget } from "../../scenarios/budget/excess.ts";
-import type { RunResult } from "../../scenarios/run.ts";
-import { amountText } from "../html.ts";
+import { hasExceededBudget } from "../../scenarios/run/budget/excess.ts";
+import type { RunResult } from "../../scenarios/verdict/run-result.ts";
+import { amountText } from "../host/html.ts";
 
 /** The work ends at the limit that it reaches first. Each may be infinite. */
 export interface Budget {

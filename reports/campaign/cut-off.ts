@@ -2,9 +2,9 @@
  * Lists what the time limit has cut off, each with the command that finishes it. The entries join those of what was not
  * tested, so pages, JUnit, JSON and shards have them too.
  */
-import { timeLimitName, type Untested } from "../../scenarios/findings/untested.ts";
-import { durationText } from "../html.ts";
-import type { CutRun } from "../time-limit.ts";
+import { timeLimitName, type Untested } from "../../scenarios/verdict/untested.ts";
+import { durationText } from "../host/html.ts";
+import type { CutRun } from "../host/time-limit.ts";
 
 /** A run that takes so many times as long as all others may never end, which would be a failure. */
 const slownessMax = 4;

@@ -4,9 +4,9 @@
 
 import { join } from "node:path";
 import { verdictForCommand } from "../../scenarios/check/expected-violation.ts";
-import { testedTooLittle } from "../../scenarios/findings/judgement.ts";
-import { hasOnlyDoubts } from "../../scenarios/findings/run-verdict.ts";
-import type { RunCause } from "../../scenarios/run.ts";
+import { testedTooLittle } from "../../scenarios/verdict/judgement.ts";
+import type { RunCause } from "../../scenarios/verdict/run-result.ts";
+import { hasOnlyDoubts } from "../../scenarios/verdict/run-verdict.ts";
 import { linesOfAccount } from "../explain/account-text.ts";
 import {
   caughtRunsOf,
@@ -30,7 +30,7 @@ import { linesOfRun, linesOfTested, otherMachineText, schedulesText } from "../e
 import { details, firstNames, indented, type Line, linesOfScreen, row } from "../explain/screen.ts";
 import { linesOfGaps, untoldOf } from "../explain/untested-text.ts";
 import { linesOfProblems } from "../explain/verdict.ts";
-import { amountText, countText, durationText } from "../html.ts";
+import { amountText, countText, durationText } from "../host/html.ts";
 import { causeAnchor } from "../page/cause-sections.ts";
 
 /** The notice of a failed run, before it is shrunk. @param causes those that no earlier run has shown */

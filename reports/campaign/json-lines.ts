@@ -3,8 +3,8 @@
  * one only at the end, and only if no other run has shown its new causes.
  */
 
-import type { Judgement } from "../../scenarios/findings/judgement.ts";
-import { isTrial } from "../../scenarios/store/trial.ts";
+import { isTrial } from "../../scenarios/targets/store/trial/trial.ts";
+import type { Judgement } from "../../scenarios/verdict/judgement.ts";
 import { jsonOfRun } from "../explain/verdict.ts";
 import { JsonOutput } from "./json-output.ts";
 import type { FinishedRun } from "./world.ts";

@@ -1,7 +1,7 @@
 /*
  * The command that a short search recommends: the user's own, with a sufficient limit, and on one machine.
  */
-import { sufficientRuns } from "../../scenarios/findings/account.ts";
+import { sufficientRuns } from "../../scenarios/verdict/account.ts";
 
 /** These flags would shorten the search. */
 const limits = ["--search-s", "--search-runs", "--shard", "--blob"];

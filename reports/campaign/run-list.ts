@@ -7,6 +7,14 @@ import { assert } from "../../core/index.ts";
 import { passes, verdictForCommand } from "../../scenarios/check/expected-violation.ts";
 import { severityOf } from "../../scenarios/check/triggers.ts";
 import { resultOf } from "../../scenarios/check/verdict.ts";
+import { ranCommands, simulatesOwnCore } from "../../scenarios/history/tested.ts";
+import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
+import { commandsCheck } from "../../scenarios/targets/folder/run/command-check.ts";
+import { isTrial } from "../../scenarios/targets/store/trial/trial.ts";
+import { keyOfExcused } from "../../scenarios/verdict/excused-failures.ts";
+import { knownCausesOf, testedTooLittle } from "../../scenarios/verdict/judgement.ts";
+import type { RunCause, RunResult } from "../../scenarios/verdict/run-result.ts";
+import { doubtsCheck } from "../../scenarios/verdict/run-verdict.ts";
 import {
   findingsOf,
   focusedOn,
@@ -14,22 +22,14 @@ import {
   symptomOfCause,
   symptomsOf,
   toldCausesOf,
-} from "../../scenarios/findings/causes.ts";
-import { keyOfExcused } from "../../scenarios/findings/excused-failures.ts";
-import { knownCausesOf, testedTooLittle } from "../../scenarios/findings/judgement.ts";
-import { doubtsCheck } from "../../scenarios/findings/run-verdict.ts";
-import { doubtsIn } from "../../scenarios/findings/untested.ts";
-import { commandsCheck } from "../../scenarios/folder/run/command-check.ts";
-import { ranCommands, simulatesOwnCore } from "../../scenarios/history/tested.ts";
-import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
-import type { RunCause, RunResult } from "../../scenarios/run.ts";
-import { isTrial } from "../../scenarios/store/trial.ts";
-import type { Progress } from "../cli/command.ts";
+} from "../../scenarios/verdict/signature/causes.ts";
+import { doubtsIn } from "../../scenarios/verdict/untested.ts";
 import { causesOf, groupOf, type ListedRun } from "../explain/campaign/causes.ts";
 import { RunCounter, type RunTotals } from "../explain/campaign/totals.ts";
 import { shown } from "../explain/screen.ts";
 import type { KnownCauses } from "../files/known-causes.ts";
 import { explainedSummaryOf } from "../files/run-directory.ts";
+import type { Progress } from "../host/command.ts";
 import { linesOfFound } from "./ending.ts";
 import type { FinishedRun, Stage, World } from "./world.ts";
 

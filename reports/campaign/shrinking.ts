@@ -3,12 +3,12 @@
  * its rest to the others.
  */
 
-import { isTimeUp } from "../../scenarios/drive/time-up.ts";
-import type { Untested } from "../../scenarios/findings/untested.ts";
-import type { Progress } from "../cli/command.ts";
+import { isTimeUp } from "../../scenarios/run/time-up.ts";
+import type { Untested } from "../../scenarios/verdict/untested.ts";
 import type { ListedRun } from "../explain/campaign/causes.ts";
 import { readShrunk } from "../files/run-directory.ts";
-import { timeLimitOf } from "../time-limit.ts";
+import type { Progress } from "../host/command.ts";
+import { timeLimitOf } from "../host/time-limit.ts";
 import { type Budget, isEmpty } from "./budget.ts";
 import { cutOff } from "./cut-off.ts";
 import type { RunList } from "./run-list.ts";

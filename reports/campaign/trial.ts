@@ -4,15 +4,15 @@
  */
 import { join } from "node:path";
 import type { Plan } from "../../scenarios/plan/plan.ts";
-import type { RunResult } from "../../scenarios/run.ts";
-import type { Trial, TrialFinding } from "../../scenarios/store/trial.ts";
-import { Progress } from "../cli/command.ts";
-import { faultlineLine } from "../command-line.ts";
-import { UsageError } from "../exit-code.ts";
+import type { Trial, TrialFinding } from "../../scenarios/targets/store/trial/trial.ts";
+import type { RunResult } from "../../scenarios/verdict/run-result.ts";
 import { shortened } from "../explain/explanation.ts";
 import { linesOfDebug } from "../explain/failure-text.ts";
 import { row } from "../explain/screen.ts";
-import { amountText, durationText } from "../html.ts";
+import { Progress } from "../host/command.ts";
+import { faultlineLine } from "../host/command-line.ts";
+import { UsageError } from "../host/exit-code.ts";
+import { amountText, durationText } from "../host/html.ts";
 import type { FinishedRun, Stage, World } from "./world.ts";
 
 /** A run of a trial, and what it shows. */

@@ -3,10 +3,10 @@
  * failed plan. The campaign decides which runs to keep and to shrink, and reports them.
  */
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
-import type { RunResult } from "../../scenarios/run.ts";
-import type { Progress } from "../cli/command.ts";
+import type { RunResult } from "../../scenarios/verdict/run-result.ts";
 import type { ListedRun } from "../explain/campaign/causes.ts";
 import type { ExplainedSummary } from "../explain/explanation.ts";
+import type { Progress } from "../host/command.ts";
 import type { Budget } from "./budget.ts";
 
 /** A run that has ended. The campaign calls one of its two methods, with the run in the order of its causes. */

@@ -12,8 +12,8 @@ import { formatNames } from "../../scenarios/check/formats/format.ts";
 import { workloadNames } from "../../scenarios/check/jepsen/workload.ts";
 import { testedText } from "../../scenarios/history/tested.ts";
 import { toolVersion } from "../../scenarios/version.ts";
-import { type LevelName, levelNames } from "../../scenarios/workload/transactions/isolation/levels.ts";
-import { afterVerdict, UsageError } from "../exit-code.ts";
+import { type LevelName, levelNames } from "../../scenarios/workloads/transactions/isolation/levels.ts";
+import { flag } from "../campaign/flags.ts";
 import { callCountOf, linesOfAccount, linesOfResets } from "../explain/account-text.ts";
 import { violationOf } from "../explain/explanation.ts";
 import { linesOfChecks } from "../explain/failure-text.ts";
@@ -24,10 +24,10 @@ import { linesOfGaps, untoldOf } from "../explain/untested-text.ts";
 import { exitCodeOfVerdict } from "../explain/verdict.ts";
 import { checkHistory, type HistoryVerdict, otherFormatsSteps } from "../files/history/check-history.ts";
 import { formatOf, type History, readHistory, workloadOf } from "../files/history/read-history.ts";
-import { replaceTextFile, requireOutputFile } from "../files/output.ts";
-import { amountText, durationText } from "../html.ts";
-import { newCommand, runVerb, wholeNumber } from "./command.ts";
-import { flag } from "./flags.ts";
+import { newCommand, runVerb, wholeNumber } from "../host/command.ts";
+import { afterVerdict, UsageError } from "../host/exit-code.ts";
+import { amountText, durationText } from "../host/html.ts";
+import { replaceTextFile, requireOutputFile } from "../host/output.ts";
 
 /**
  * Budgets count steps, not time, so that a history has the same verdict on every machine. Users give seconds: one

@@ -3,14 +3,14 @@
  */
 
 import { verdictForCommand } from "../../scenarios/check/expected-violation.ts";
+import { flag } from "../campaign/flags.ts";
 import { linesOfCluster } from "../explain/cluster-text.ts";
 import { linesOfRun } from "../explain/run-text.ts";
 import { row, shown } from "../explain/screen.ts";
 import { exitCodeOfVerdict } from "../explain/verdict.ts";
 import { rewriteReport } from "../files/rewrite-report.ts";
+import { newCommand, runVerb } from "../host/command.ts";
 import { simulatorScript } from "../page/scripts.ts";
-import { newCommand, runVerb } from "./command.ts";
-import { flag } from "./flags.ts";
 
 /** @param argv after the command @returns the exit code of the process */
 export function runReport(argv: readonly string[]): Promise<number> {

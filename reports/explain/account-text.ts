@@ -3,14 +3,14 @@
  */
 
 import type { VerdictWord } from "../../scenarios/check/verdict.ts";
-import { type Account, type Shortfall, sumOfStates, type TriedPoints } from "../../scenarios/findings/account.ts";
-import { type TalliedRun, tallyOfRun } from "../../scenarios/findings/run-tally.ts";
-import { type Counts, type OutcomesByKind, sumCounts, sumTallies, totalOf } from "../../scenarios/findings/tally.ts";
-import { interruptions, lateExcuses } from "../../scenarios/folder/suite/excuses.ts";
-import { kindsTextOf, shownNameOf } from "../../scenarios/plan/fault-names.ts";
-import type { CountedKind } from "../../scenarios/plan/fault-traits.ts";
-import type { RunSummary } from "../../scenarios/run.ts";
-import { amountText, countText, durationText } from "../html.ts";
+import { kindsTextOf, shownNameOf } from "../../scenarios/plan/faults/fault-names.ts";
+import type { CountedKind } from "../../scenarios/plan/faults/fault-traits.ts";
+import { interruptions, lateExcuses } from "../../scenarios/targets/folder/suite/excuses.ts";
+import { type Account, type Shortfall, sumOfStates, type TriedPoints } from "../../scenarios/verdict/account.ts";
+import type { RunSummary } from "../../scenarios/verdict/run-result.ts";
+import { type TalliedRun, tallyOfRun } from "../../scenarios/verdict/run-tally.ts";
+import { type Counts, type OutcomesByKind, sumCounts, sumTallies, totalOf } from "../../scenarios/verdict/tally.ts";
+import { amountText, countText, durationText } from "../host/html.ts";
 import { linesOfExcusedFailures } from "./excused-text.ts";
 import { shortened } from "./explanation.ts";
 import { details, firstNames, type Line, row } from "./screen.ts";

@@ -5,9 +5,9 @@ import { remediesOf } from "../../scenarios/check/remedies.ts";
 import type { Violation } from "../../scenarios/check/verdict.ts";
 import type { HistoryEvent } from "../../scenarios/history/history.ts";
 import { unreported } from "../../scenarios/history/operations.ts";
-import { harmOfFault } from "../../scenarios/plan/faults.ts";
-import { programRules } from "../../scenarios/program/rules/concern.ts";
-import { secondsText } from "../html.ts";
+import { harmOfFault } from "../../scenarios/plan/faults/faults.ts";
+import { programRules } from "../../scenarios/targets/client/rules/concern.ts";
+import { secondsText } from "../host/html.ts";
 
 /** Undefined if there is no advice. */
 export function adviceOf(violation: Violation, history: readonly HistoryEvent[]): string | undefined {

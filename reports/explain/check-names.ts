@@ -4,9 +4,9 @@
  */
 
 import type { CheckResult } from "../../scenarios/check/verdict.ts";
-import { exceptions } from "../../scenarios/drive/checks/exceptions.ts";
-import { stayUpCheck } from "../../scenarios/drive/process-ends.ts";
-import { folderScenario } from "../../scenarios/folder/search/plans.ts";
+import { exceptions } from "../../scenarios/run/checks/exceptions.ts";
+import { stayUpCheck } from "../../scenarios/run/process-ends.ts";
+import { folderScenario } from "../../scenarios/targets/folder/search/plans.ts";
 
 /** By their released names. */
 export const checksOfFolders: ReadonlyMap<string, { readonly name: string; readonly meaning: string }> = new Map([

@@ -1,7 +1,7 @@
 /*
  * The state in which a drill has left an operator's cluster, and what the operator must still do.
  */
-import type { ClusterState } from "../../scenarios/run.ts";
+import type { ClusterState } from "../../scenarios/verdict/run-result.ts";
 import { row } from "./screen.ts";
 
 /** @param states one for each run. The nodes are those of the last, but earlier runs may have left something too */

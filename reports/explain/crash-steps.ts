@@ -2,7 +2,7 @@
  * The words for a run of `faultline crash`. Its user knows a command and files, but neither drivers nor the machine's name.
  */
 import { testMachine } from "../../scenarios/plan/folder-plan.ts";
-import type { StoryStep } from "../../scenarios/run.ts";
+import type { StoryStep } from "../../scenarios/verdict/run-result.ts";
 
 /** Makes the changes and losses of these files the evidence, with those of each file that was renamed to one of them. */
 export function withEvidenceOfFiles(steps: readonly StoryStep[], files: readonly string[]): readonly StoryStep[] {

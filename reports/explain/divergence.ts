@@ -3,7 +3,6 @@
  * check often notices a divergence only some revisions later, in calls that have nothing to do with its cause.
  */
 
-import { operationsIn } from "../../scenarios/findings/circumstances.ts";
 import type {
   HistoryEvent,
   HistoryKeyValue,
@@ -13,7 +12,8 @@ import type {
 } from "../../scenarios/history/history.ts";
 import { quoteBytes } from "../../scenarios/history/operation-text.ts";
 import { unreported } from "../../scenarios/history/operations.ts";
-import { valueBeside } from "../../scenarios/workload/texts.ts";
+import { operationsIn } from "../../scenarios/verdict/signature/circumstances.ts";
+import { valueBeside } from "../../scenarios/workloads/texts.ts";
 import { type OperationPair, pairOperations } from "./history/pairs.ts";
 
 /** A change that one member showed for a revision. */

@@ -2,8 +2,8 @@
  * The doubts of a result, for a terminal.
  */
 
-import { doubtsIn, type Untested } from "../../scenarios/findings/untested.ts";
-import { amountText } from "../html.ts";
+import { doubtsIn, type Untested } from "../../scenarios/verdict/untested.ts";
+import { amountText } from "../host/html.ts";
 import { shortened } from "./explanation.ts";
 import { row } from "./screen.ts";
 

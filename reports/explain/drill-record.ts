@@ -3,11 +3,11 @@
  * report.md and the pages show the same ones. All come from verdict.json.
  */
 import { type CheckResult, hasEvidence } from "../../scenarios/check/verdict.ts";
-import { likelyBugsOf } from "../../scenarios/findings/etcd-bugs.ts";
 import { memberTitle, ranOnNodes, releasesOf, testedOf, testedText } from "../../scenarios/history/tested.ts";
-import type { RunResult } from "../../scenarios/run.ts";
-import { byStoreCheck } from "../../scenarios/workload/index.ts";
-import { amountText, countText, durationText, utcText } from "../html.ts";
+import type { RunResult } from "../../scenarios/verdict/run-result.ts";
+import { likelyBugsOf } from "../../scenarios/verdict/signature/etcd-bugs.ts";
+import { byStoreCheck } from "../../scenarios/workloads/index.ts";
+import { amountText, countText, durationText, utcText } from "../host/html.ts";
 import { linesOfImpacts } from "./impact-table.ts";
 import { type Label, row } from "./screen.ts";
 

@@ -2,9 +2,9 @@
  * The excused failures of a test suite, in words.
  */
 
-import { testNameText } from "../../scenarios/findings/excused-failures.ts";
-import type { Tally } from "../../scenarios/findings/tally.ts";
-import { amountText } from "../html.ts";
+import { testNameText } from "../../scenarios/verdict/excused-failures.ts";
+import type { Tally } from "../../scenarios/verdict/tally.ts";
+import { amountText } from "../host/html.ts";
 import { details, indented, type Line, row } from "./screen.ts";
 
 type Result = Pick<Tally, "excusedFailures">;

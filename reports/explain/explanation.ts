@@ -5,18 +5,18 @@
 
 import { firstWords, lastWords } from "../../core/text.ts";
 import { firstRuleOf, type Violation } from "../../scenarios/check/verdict.ts";
-import { toldCausesOf, withViolationFirst } from "../../scenarios/findings/causes.ts";
-import { FaultEvidence } from "../../scenarios/findings/fault-evidence.ts";
-import { PlanClock } from "../../scenarios/findings/plan-clock.ts";
 import { withObservedOnsets } from "../../scenarios/history/fault-impact.ts";
 import { listText } from "../../scenarios/history/operation-text.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import { machinesText, neededHazardsOf } from "../../scenarios/plan/hazards.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
-import { failedTestsIn } from "../../scenarios/program/go/go-tests.ts";
-import { programCheck } from "../../scenarios/program/program-failure.ts";
-import type { RunResult, RunSummary, StoryStep } from "../../scenarios/run.ts";
-import { countText, historyTimeText } from "../html.ts";
+import { failedTestsIn } from "../../scenarios/targets/client/go/go-tests.ts";
+import { programCheck } from "../../scenarios/targets/client/program-failure.ts";
+import { PlanClock } from "../../scenarios/verdict/plan-clock.ts";
+import type { RunResult, RunSummary, StoryStep } from "../../scenarios/verdict/run-result.ts";
+import { toldCausesOf, withViolationFirst } from "../../scenarios/verdict/signature/causes.ts";
+import { FaultEvidence } from "../../scenarios/verdict/signature/fault-evidence.ts";
+import { countText, historyTimeText } from "../host/html.ts";
 import { adviceOf } from "./advice.ts";
 import { withCommandNames, withEvidenceOfFiles, withoutNode } from "./crash-steps.ts";
 import { divergenceText } from "./divergence.ts";

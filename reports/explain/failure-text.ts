@@ -3,11 +3,11 @@
  */
 import { failsAsExpected } from "../../scenarios/check/expected-violation.ts";
 import type { CheckResult } from "../../scenarios/check/verdict.ts";
-import { harmsOf, shrunkCauseOf, toldCausesOf } from "../../scenarios/findings/causes.ts";
-import { testedTooLittle } from "../../scenarios/findings/judgement.ts";
-import { loopRemedy } from "../../scenarios/store/node-script.ts";
-import { faultlineLine } from "../command-line.ts";
-import { amountText, countText } from "../html.ts";
+import { loopRemedy } from "../../scenarios/targets/store/node-script.ts";
+import { testedTooLittle } from "../../scenarios/verdict/judgement.ts";
+import { harmsOf, shrunkCauseOf, toldCausesOf } from "../../scenarios/verdict/signature/causes.ts";
+import { faultlineLine } from "../host/command-line.ts";
+import { amountText, countText } from "../host/html.ts";
 import { type OfScenario, shownCheckName, shownChecksOf } from "./check-names.ts";
 import { likelyCausesOf } from "./drill-record.ts";
 import { drillTrialText } from "./drill-trial.ts";

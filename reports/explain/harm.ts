@@ -11,15 +11,15 @@
 
 import { lostWritesText } from "../../scenarios/check/guarantees/lost-writes.ts";
 import type { CheckResult, Violation } from "../../scenarios/check/verdict.ts";
-import { testNameText } from "../../scenarios/findings/excused-failures.ts";
-import { diskReplacements } from "../../scenarios/findings/fault-periods.ts";
-import { refusedWriteOf } from "../../scenarios/findings/refused-writes.ts";
 import type { HistoryEvent } from "../../scenarios/history/history.ts";
+import { printable } from "../../scenarios/history/logs/identity.ts";
 import { unreported } from "../../scenarios/history/operations.ts";
-import { printable } from "../../scenarios/log/identity.ts";
-import { isRepairName } from "../../scenarios/plan/faults.ts";
+import { isRepairName } from "../../scenarios/plan/faults/faults.ts";
 import { testMachine } from "../../scenarios/plan/folder-plan.ts";
-import { amountText } from "../html.ts";
+import { testNameText } from "../../scenarios/verdict/excused-failures.ts";
+import { diskReplacements } from "../../scenarios/verdict/fault-periods.ts";
+import { refusedWriteOf } from "../../scenarios/verdict/signature/refused-writes.ts";
+import { amountText } from "../host/html.ts";
 import { type Divergence, divergenceOf } from "./divergence.ts";
 import { harmOfRule } from "./rule-names.ts";
 import { firstNames } from "./screen.ts";

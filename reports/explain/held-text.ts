@@ -2,10 +2,10 @@
  * The checks that held, and their evidence. A check that has judged nothing is not among them.
  */
 import type { CheckResult } from "../../scenarios/check/verdict.ts";
-import type { Counts } from "../../scenarios/findings/tally.ts";
-import { commandsCheck } from "../../scenarios/folder/run/command-check.ts";
-import { programCheck } from "../../scenarios/program/program-failure.ts";
-import { amountText, countText } from "../html.ts";
+import { programCheck } from "../../scenarios/targets/client/program-failure.ts";
+import { commandsCheck } from "../../scenarios/targets/folder/run/command-check.ts";
+import type { Counts } from "../../scenarios/verdict/tally.ts";
+import { amountText, countText } from "../host/html.ts";
 import { shortened } from "./explanation.ts";
 import { details, type Line, row } from "./screen.ts";
 

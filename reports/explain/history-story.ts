@@ -4,19 +4,19 @@
  */
 
 import type { Violation } from "../../scenarios/check/verdict.ts";
-import { operationsIn } from "../../scenarios/findings/circumstances.ts";
-import { widestOf } from "../../scenarios/findings/crashes.ts";
-import type { LossEvidence } from "../../scenarios/findings/fault-evidence.ts";
-import { refusedWriteOf } from "../../scenarios/findings/refused-writes.ts";
 import type { HistoryEvent, IncarnationEvent, RoleEvent, WatchReplyEvent } from "../../scenarios/history/history.ts";
+import { placeText } from "../../scenarios/history/logs/places.ts";
 import { listText, operationText, quoteBytes, returnText, watchText } from "../../scenarios/history/operation-text.ts";
 import { unreported } from "../../scenarios/history/operations.ts";
 import type { TraceEvent } from "../../scenarios/history/trace.ts";
-import { placeText } from "../../scenarios/log/places.ts";
-import { harmOfFault, type PlannedFault } from "../../scenarios/plan/faults.ts";
-import type { StoryStep } from "../../scenarios/run.ts";
-import { putsValue } from "../../scenarios/workload/registers/refusals.ts";
-import { durationText, secondsText } from "../html.ts";
+import { harmOfFault, type PlannedFault } from "../../scenarios/plan/faults/faults.ts";
+import type { StoryStep } from "../../scenarios/verdict/run-result.ts";
+import { operationsIn } from "../../scenarios/verdict/signature/circumstances.ts";
+import { widestOf } from "../../scenarios/verdict/signature/crashes.ts";
+import type { LossEvidence } from "../../scenarios/verdict/signature/fault-evidence.ts";
+import { refusedWriteOf } from "../../scenarios/verdict/signature/refused-writes.ts";
+import { putsValue } from "../../scenarios/workloads/registers/refusals.ts";
+import { durationText, secondsText } from "../host/html.ts";
 import { changeText, type Divergence } from "./divergence.ts";
 import { faultSteps, restartsAfter, type Span, type TimedStep } from "./history/fault-steps.ts";
 import { logSteps } from "./history/log-steps.ts";

@@ -1,12 +1,12 @@
 /*
- * The table of a drill with one row for each fault. entry/manual/drills.md explains its columns.
+ * The table of a drill with one row for each fault. docs/drills.md explains its columns.
  */
 
 import type { FaultImpact, Wait } from "../../scenarios/history/fault-impact.ts";
 import { outageFault } from "../../scenarios/history/procedure.ts";
 import { memberTitle } from "../../scenarios/history/tested.ts";
-import type { RunResult } from "../../scenarios/run.ts";
-import { type Columns, countText, durationText, utcText } from "../html.ts";
+import type { RunResult } from "../../scenarios/verdict/run-result.ts";
+import { type Columns, countText, durationText, utcText } from "../host/html.ts";
 import { row } from "./screen.ts";
 
 /** The parts of a run that the table shows. */

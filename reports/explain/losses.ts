@@ -2,11 +2,11 @@
  * Says when the writes of an episode were lost, and which fault they belong to.
  */
 import type { Losses } from "../../scenarios/check/verdict.ts";
-import { type Crash, widestOf } from "../../scenarios/findings/crashes.ts";
-import type { LossEvidence } from "../../scenarios/findings/fault-evidence.ts";
-import type { FaultPeriod } from "../../scenarios/findings/fault-periods.ts";
-import { faultText } from "../../scenarios/plan/fault-text.ts";
-import { durationText, secondsText } from "../html.ts";
+import { faultText } from "../../scenarios/plan/faults/fault-text.ts";
+import type { FaultPeriod } from "../../scenarios/verdict/fault-periods.ts";
+import { type Crash, widestOf } from "../../scenarios/verdict/signature/crashes.ts";
+import type { LossEvidence } from "../../scenarios/verdict/signature/fault-evidence.ts";
+import { durationText, secondsText } from "../host/html.ts";
 
 /** For example "All 37 were acknowledged from 10.807 s to 12.553 s, during one fault: n1 is cut off …". */
 export function lossesText(

@@ -4,10 +4,10 @@
 import type { Violation } from "../../scenarios/check/verdict.ts";
 import type { HistoryEvent } from "../../scenarios/history/history.ts";
 import { madeFaults } from "../../scenarios/history/made-faults.ts";
-import { isRepairName } from "../../scenarios/plan/faults.ts";
+import { isRepairName } from "../../scenarios/plan/faults/faults.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
-import type { StoryStep } from "../../scenarios/run.ts";
-import { amountText } from "../html.ts";
+import type { StoryStep } from "../../scenarios/verdict/run-result.ts";
+import { amountText } from "../host/html.ts";
 
 /**
  * Undefined unless the violation came before the first fault. The history alone cannot show that. It has an operation only

@@ -2,7 +2,7 @@
  * The command that repeats a run.
  */
 import { shellWord } from "../../core/text.ts";
-import type { RunResult } from "../../scenarios/run.ts";
+import type { RunResult } from "../../scenarios/verdict/run-result.ts";
 
 /** The run's own command if it has one; otherwise the command for its scenario and seed. */
 export function repeatLine(

@@ -3,7 +3,7 @@
  * known failures, and most of them name a test instead of its meaning. A rule about the inside of a member fails before any
  * client suffers, so its harm says what can follow.
  */
-import { storeWorkloads } from "../../scenarios/workload/index.ts";
+import { storeWorkloads } from "../../scenarios/workloads/index.ts";
 
 const rulesByHarm: { readonly [harm: string]: string } = {
   "a test command fails": "command-failed",

@@ -3,12 +3,12 @@
  */
 
 import { expectationText, passes } from "../../scenarios/check/expected-violation.ts";
-import { accountOfRun } from "../../scenarios/findings/account.ts";
-import { testedTooLittle } from "../../scenarios/findings/judgement.ts";
-import { hasOnlyDoubts } from "../../scenarios/findings/run-verdict.ts";
 import { testedByAll, testedText } from "../../scenarios/history/tested.ts";
 import { presentMachine } from "../../scenarios/plan/machine-label.ts";
-import { amountText } from "../html.ts";
+import { accountOfRun } from "../../scenarios/verdict/account.ts";
+import { testedTooLittle } from "../../scenarios/verdict/judgement.ts";
+import { hasOnlyDoubts } from "../../scenarios/verdict/run-verdict.ts";
+import { amountText } from "../host/html.ts";
 import { linesOfAccount } from "./account-text.ts";
 import { shownChecksOf } from "./check-names.ts";
 import { linesOfDoubts } from "./doubt-text.ts";

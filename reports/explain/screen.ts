@@ -6,7 +6,7 @@
 /** A text that is always shown, or one that only `--verbose` shows. */
 export type Line = string | { readonly detail: string };
 
-/** The table in entry/manual/verdicts.md explains each one. It is generated from test/manual/labels.ts. */
+/** The table in docs/verdicts.md explains each one. It is generated from test/docs/labels.ts. */
 export type Label =
   | "accept"
   | "advice"

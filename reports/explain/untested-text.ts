@@ -2,11 +2,11 @@
  * The list of what was not tested, in words.
  */
 
-import type { Judgement } from "../../scenarios/findings/judgement.ts";
-import { isCutOff, type Untested } from "../../scenarios/findings/untested.ts";
-import { kindsTextOf, shownNameOf } from "../../scenarios/plan/fault-names.ts";
-import type { RunResult } from "../../scenarios/run.ts";
-import { amountText } from "../html.ts";
+import { kindsTextOf, shownNameOf } from "../../scenarios/plan/faults/fault-names.ts";
+import type { Judgement } from "../../scenarios/verdict/judgement.ts";
+import type { RunResult } from "../../scenarios/verdict/run-result.ts";
+import { isCutOff, type Untested } from "../../scenarios/verdict/untested.ts";
+import { amountText } from "../host/html.ts";
 import { shortened } from "./explanation.ts";
 import { details, firstNames, firstRows, type Line, row } from "./screen.ts";
 

@@ -4,18 +4,18 @@
 
 import { asPassed, verdictForCommand } from "../../scenarios/check/expected-violation.ts";
 import type { VerdictWord } from "../../scenarios/check/verdict.ts";
-import { accountOfRun } from "../../scenarios/findings/account.ts";
-import type { Judgement } from "../../scenarios/findings/judgement.ts";
-import { tallyOfRun } from "../../scenarios/findings/run-tally.ts";
 import type { FaultEvent, HistoryEvent } from "../../scenarios/history/history.ts";
 import { procedureEvent } from "../../scenarios/history/procedure.ts";
 import { isOwnTarget, ranCommands, ranOnNodes, testedOf } from "../../scenarios/history/tested.ts";
-import { programCheck } from "../../scenarios/program/program-failure.ts";
-import type { RunResult } from "../../scenarios/run.ts";
-import { namesStore } from "../../scenarios/store/store-name.ts";
+import { programCheck } from "../../scenarios/targets/client/program-failure.ts";
+import { namesStore } from "../../scenarios/targets/store/store-name.ts";
+import { accountOfRun } from "../../scenarios/verdict/account.ts";
+import type { Judgement } from "../../scenarios/verdict/judgement.ts";
+import type { RunResult } from "../../scenarios/verdict/run-result.ts";
+import { tallyOfRun } from "../../scenarios/verdict/run-tally.ts";
 import { toolVersion } from "../../scenarios/version.ts";
-import { exitCodes } from "../exit-code.ts";
-import { amountText, durationText } from "../html.ts";
+import { exitCodes } from "../host/exit-code.ts";
+import { amountText, durationText } from "../host/html.ts";
 import { callCountOf } from "./account-text.ts";
 import { countOfDoubts } from "./doubt-text.ts";
 import { row } from "./screen.ts";

@@ -5,21 +5,21 @@
 
 import { existsSync, readFileSync, rmSync, statSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { sumUntested, type Untested } from "../../scenarios/findings/untested.ts";
 import { isRecord } from "../../scenarios/shape.ts";
-import { upgradedRun } from "../../scenarios/upgrade-run.ts";
-import { withRunDirectory } from "../command-line.ts";
-import { UsageError } from "../exit-code.ts";
+import { sumUntested, type Untested } from "../../scenarios/verdict/untested.ts";
+import { upgradedRun } from "../../scenarios/verdict/upgrade-run.ts";
 import type { CampaignRuns } from "../explain/campaign/campaign.ts";
 import type { ListedRun } from "../explain/campaign/causes.ts";
 import { type Coverage, mergeCoverage } from "../explain/campaign/coverage.ts";
 import type { RunTotals } from "../explain/campaign/totals.ts";
 import type { ExplainedSummary, Explanation } from "../explain/explanation.ts";
-import { masked } from "../secrets.ts";
-import { replaceTextFile, requireOutputFile, writingTo } from "./output.ts";
+import { withRunDirectory } from "../host/command-line.ts";
+import { UsageError } from "../host/exit-code.ts";
+import { replaceTextFile, requireOutputFile, writingTo } from "../host/output.ts";
+import { masked } from "../host/secrets.ts";
+import { isShard, shardsMax } from "../host/shard-number.ts";
+import { readJsonFile } from "../host/text-file.ts";
 import { nameWithoutTarget, runNameOf } from "./run-path.ts";
-import { isShard, shardsMax } from "./shard-number.ts";
-import { readJsonFile } from "./text-file.ts";
 
 export const blobVersion = 5;
 

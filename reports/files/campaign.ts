@@ -5,15 +5,15 @@
 
 import { existsSync } from "node:fs";
 import { join, relative, sep } from "node:path";
-import type { PicturedRun } from "../diagram/picture.ts";
 import { causesOfCampaign, type JudgedCampaign } from "../explain/campaign/campaign.ts";
 import type { ListedRun } from "../explain/campaign/causes.ts";
+import { replaceTextFile, requireWritableDirectory } from "../host/output.ts";
+import type { PicturedRun } from "../page/diagram/picture.ts";
 import { junitOfCampaign } from "../page/junit.ts";
 import { overviewOf } from "../page/overview.ts";
 import { picturesMax } from "../page/overview-causes.ts";
 import { isReplayable } from "../page/overview-rows.ts";
 import { simulatorScript } from "../page/scripts.ts";
-import { replaceTextFile, requireWritableDirectory } from "./output.ts";
 import { readRun } from "./read-run.ts";
 
 /**

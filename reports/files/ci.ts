@@ -7,8 +7,8 @@ import { join } from "node:path";
 import { messageOf } from "../../core/text.ts";
 import type { JudgedCampaign } from "../explain/campaign/campaign.ts";
 import { codeQualityOf, githubAnnotationsOf, markdownOf } from "../explain/campaign/ci-texts.ts";
-import { writeRunnerCommand } from "../terminal.ts";
-import { replaceTextFile, requireWritableDirectory } from "./output.ts";
+import { replaceTextFile, requireWritableDirectory } from "../host/output.ts";
+import { writeRunnerCommand } from "../host/terminal.ts";
 
 /** A file that cannot be written gives a warning, so that the exit code still tells the verdict. */
 export function tellCi(out: string, result: JudgedCampaign, variables = process.env): void {

@@ -10,20 +10,20 @@ import { createHash } from "node:crypto";
 import { existsSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { shellWord } from "../../core/text.ts";
-import { causeTextOf, type Finding, recordableCausesOf } from "../../scenarios/findings/causes.ts";
-import { signatureText } from "../../scenarios/log/signature.ts";
+import { signatureText } from "../../scenarios/history/logs/signature.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
-import type { RunCause } from "../../scenarios/run.ts";
 import { fitsMasked } from "../../scenarios/secrets/mask.ts";
 import { isRecord } from "../../scenarios/shape.ts";
-import { UsageError } from "../exit-code.ts";
+import type { RunCause } from "../../scenarios/verdict/run-result.ts";
+import { causeTextOf, type Finding, recordableCausesOf } from "../../scenarios/verdict/signature/causes.ts";
 import type { ListedRun } from "../explain/campaign/causes.ts";
 import { row } from "../explain/screen.ts";
+import { UsageError } from "../host/exit-code.ts";
+import { isSameFile, replaceTextFile, requireWritableDirectory } from "../host/output.ts";
+import { readJsonFile } from "../host/text-file.ts";
 import { KnownFailures } from "./known-failures.ts";
-import { isSameFile, replaceTextFile, requireWritableDirectory } from "./output.ts";
 import { fileNameOf } from "./run-directory.ts";
 import { type Anchor, isAnchor, Sources } from "./source-anchors.ts";
-import { readJsonFile } from "./text-file.ts";
 
 const format = "faultline-cause";
 /** Each version has the text of a cause. Version 1 has no cause.json, and the name of its directory is that text. */

@@ -11,10 +11,10 @@ import { existsSync, readdirSync, renameSync, rmSync, statSync } from "node:fs";
 import { basename, join } from "node:path";
 import { type AnyPlan, parseAnyPlan } from "../../scenarios/plan/any-plan.ts";
 import { planFileText, serialisePlan } from "../../scenarios/plan/plan-format.ts";
-import { UsageError } from "../exit-code.ts";
-import { syncPathTo } from "../paths.ts";
-import { replaceTextFile, requireWritableDirectory, writingTo } from "./output.ts";
-import { readTextFile } from "./text-file.ts";
+import { UsageError } from "../host/exit-code.ts";
+import { replaceTextFile, requireWritableDirectory, writingTo } from "../host/output.ts";
+import { syncPathTo } from "../host/paths.ts";
+import { readTextFile } from "../host/text-file.ts";
 
 export interface SettledFailure {
   /** `faultline replay` accepts it. */

@@ -4,8 +4,8 @@
  */
 import { closeSync, openSync, readdirSync, readSync, statSync } from "node:fs";
 import { join } from "node:path";
-import { presentMask } from "../secrets.ts";
-import { OutputFile } from "./output.ts";
+import { OutputFile } from "../host/output.ts";
+import { presentMask } from "../host/secrets.ts";
 
 const pieceBytes = 2 ** 20;
 

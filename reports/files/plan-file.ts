@@ -5,14 +5,14 @@
 import { existsSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { type AnyPlan, isStepPlan, parseAnyPlan } from "../../scenarios/plan/any-plan.ts";
+import { upgradedExcept } from "../../scenarios/plan/faults/upgrade-names.ts";
 import { presentMachine } from "../../scenarios/plan/machine-label.ts";
 import type { Plan, RecordedRun } from "../../scenarios/plan/plan.ts";
-import { upgradedExcept } from "../../scenarios/plan/upgrade-names.ts";
-import { programScenario } from "../../scenarios/program/program-cluster.ts";
-import { UsageError } from "../exit-code.ts";
-import { targetWithoutSecrets } from "../secrets.ts";
-import { foundStoreOf } from "./scenario-file/compile-store.ts";
-import { readTextFile } from "./text-file.ts";
+import { programScenario } from "../../scenarios/targets/client/program-cluster.ts";
+import { UsageError } from "../host/exit-code.ts";
+import { targetWithoutSecrets } from "../host/secrets.ts";
+import { readTextFile } from "../host/text-file.ts";
+import { foundStoreOf } from "../load/compile-store.ts";
 
 /** The recorded digest is kept apart from the plan, so that a shrunk or edited plan does not inherit it. */
 export interface PlanFile {

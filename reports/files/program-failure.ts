@@ -8,17 +8,17 @@ import { cpSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
 import { messageOf } from "../../core/text.ts";
 import { testedOf, testedText } from "../../scenarios/history/tested.ts";
-import { originOf } from "../../scenarios/program/program-checks.ts";
-import { type ProgramFailure, programCheck } from "../../scenarios/program/program-failure.ts";
-import type { RunResult, StoryStep } from "../../scenarios/run.ts";
-import { UsageError } from "../exit-code.ts";
+import { originOf } from "../../scenarios/targets/client/program-checks.ts";
+import { type ProgramFailure, programCheck } from "../../scenarios/targets/client/program-failure.ts";
+import type { RunResult, StoryStep } from "../../scenarios/verdict/run-result.ts";
 import { linesOfSteps, withShortLeases } from "../explain/explanation.ts";
 import { repeatOf, type TestName } from "../explain/program/current-test.ts";
 import { eventSteps, nearbySteps, untilQuoted } from "../explain/program/event-steps.ts";
 import { faultSteps } from "../explain/program/fault-steps.ts";
 import { concernSteps, operationSteps } from "../explain/program/operation-steps.ts";
 import { slowCallsText } from "../explain/program/slow-calls.ts";
-import { masked } from "../secrets.ts";
+import { UsageError } from "../host/exit-code.ts";
+import { masked } from "../host/secrets.ts";
 import { fileNameOf, RunDirectory } from "./run-directory.ts";
 
 /** Events and operations fill the story up to this number of steps, before the error. Faults are never left out. */

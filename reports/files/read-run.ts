@@ -11,14 +11,14 @@ import type { TraceEvent } from "../../scenarios/history/trace.ts";
 import { upgradedEvent } from "../../scenarios/history/upgrade.ts";
 import { type AnyPlan, isStepPlan } from "../../scenarios/plan/any-plan.ts";
 import { parseJson, splitReleases } from "../../scenarios/plan/plan-format.ts";
-import type { RunResult } from "../../scenarios/run.ts";
 import { isRecord } from "../../scenarios/shape.ts";
-import { upgradedRun } from "../../scenarios/upgrade-run.ts";
-import type { PicturedRun } from "../diagram/picture.ts";
-import { UsageError } from "../exit-code.ts";
-import { amountText, countText } from "../html.ts";
+import type { RunResult } from "../../scenarios/verdict/run-result.ts";
+import { upgradedRun } from "../../scenarios/verdict/upgrade-run.ts";
+import { UsageError } from "../host/exit-code.ts";
+import { amountText, countText } from "../host/html.ts";
+import { readTextFile } from "../host/text-file.ts";
+import type { PicturedRun } from "../page/diagram/picture.ts";
 import type { StepExplanation, StoredVerdict } from "./run-directory.ts";
-import { readTextFile } from "./text-file.ts";
 
 export interface StoredRun {
   /** Without a readable verdict.json it has no checks, and its verdict is "unknown". */

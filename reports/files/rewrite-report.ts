@@ -5,12 +5,12 @@
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { unknownResult } from "../../scenarios/check/verdict.ts";
-import { verdictOfRun } from "../../scenarios/findings/run-verdict.ts";
+import { verdictOfRun } from "../../scenarios/verdict/run-verdict.ts";
 import type { ExplainableRun } from "../explain/explanation.ts";
+import { replaceTextFile } from "../host/output.ts";
 import { simulatorOfPage } from "../page/document.ts";
 import { junitOf } from "../page/junit.ts";
 import { pageOf } from "../page/page.ts";
-import { replaceTextFile } from "./output.ts";
 import { readRun } from "./read-run.ts";
 import { explainedSummaryOf, RunDirectory } from "./run-directory.ts";
 

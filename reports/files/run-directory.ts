@@ -6,8 +6,6 @@
 
 import { closeSync, existsSync, openSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { tallyOfRun } from "../../scenarios/findings/run-tally.ts";
-import { skippedOf } from "../../scenarios/findings/untested.ts";
 import { faultCountsOf, latencyOf } from "../../scenarios/history/figures.ts";
 import type { HistoryEvent } from "../../scenarios/history/history.ts";
 import { commandLog } from "../../scenarios/history/procedure.ts";
@@ -16,18 +14,20 @@ import type { TraceEvent } from "../../scenarios/history/trace.ts";
 import { type AnyPlan, isStepPlan } from "../../scenarios/plan/any-plan.ts";
 import type { RecordedRun } from "../../scenarios/plan/plan.ts";
 import { planFileText } from "../../scenarios/plan/plan-format.ts";
-import type { RunResult, RunSummary, Trace } from "../../scenarios/run.ts";
+import type { RunResult, RunSummary, Trace } from "../../scenarios/verdict/run-result.ts";
+import { tallyOfRun } from "../../scenarios/verdict/run-tally.ts";
+import { skippedOf } from "../../scenarios/verdict/untested.ts";
 import { toolVersion } from "../../scenarios/version.ts";
-import type { PicturedRun } from "../diagram/picture.ts";
-import { UsageError } from "../exit-code.ts";
 import { type ExplainedSummary, explanationOf, furtherExplanationsOf } from "../explain/explanation.ts";
 import { timedLineOf } from "../explain/history/log-steps.ts";
+import { UsageError } from "../host/exit-code.ts";
+import { createDirectory, replaceTextFile, writingTo } from "../host/output.ts";
+import { readJsonFile } from "../host/text-file.ts";
+import type { PicturedRun } from "../page/diagram/picture.ts";
 import { drillTextOf, issueTextOf } from "../page/issue-text.ts";
 import { junitOf } from "../page/junit.ts";
 import { pageOf } from "../page/page.ts";
 import { maskLogs } from "./mask-logs.ts";
-import { createDirectory, replaceTextFile, writingTo } from "./output.ts";
-import { readJsonFile } from "./text-file.ts";
 
 /** What a directory can have besides its plan. Results come before their evidence, and are deleted in this order. */
 const resultFiles = [

@@ -7,9 +7,9 @@ import { existsSync, readFileSync, renameSync } from "node:fs";
 import { join } from "node:path";
 import { isOwnTarget, nativeMemberTarget } from "../../scenarios/history/tested.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
-import type { RunResult } from "../../scenarios/run.ts";
 import { isRecord } from "../../scenarios/shape.ts";
-import { writingTo } from "./output.ts";
+import type { RunResult } from "../../scenarios/verdict/run-result.ts";
+import { writingTo } from "../host/output.ts";
 import { fileNameOf } from "./run-directory.ts";
 
 type NamedRun = Pick<RunResult, "scenario" | "seed" | "known" | "varied" | "target" | "tested" | "digest"> & {

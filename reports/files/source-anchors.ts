@@ -4,7 +4,7 @@
  */
 import { readdirSync, readFileSync, statSync } from "node:fs";
 import { basename, dirname, isAbsolute, join, resolve } from "node:path";
-import type { Place } from "../../scenarios/log/places.ts";
+import type { Place } from "../../scenarios/history/logs/places.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import { isRecord } from "../../scenarios/shape.ts";
 

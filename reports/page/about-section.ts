@@ -1,15 +1,16 @@
 /*
  * The last sections of a page: the figures and commands of the whole run, its plan, and the events of a small scope.
  */
-import { tallyOfRun } from "../../scenarios/findings/run-tally.ts";
+
 import { ranCommands } from "../../scenarios/history/tested.ts";
 import { machinesText } from "../../scenarios/plan/hazards.ts";
-import type { Trace } from "../../scenarios/run.ts";
+import type { Trace } from "../../scenarios/verdict/run-result.ts";
+import { tallyOfRun } from "../../scenarios/verdict/run-tally.ts";
 import { toolVersion } from "../../scenarios/version.ts";
-import type { PicturedRun } from "../diagram/picture.ts";
 import { callCountOf } from "../explain/account-text.ts";
 import { repeatLine } from "../explain/repeat-line.ts";
-import { amountText, countText, durationText, escapeHtml, htmlTable } from "../html.ts";
+import { amountText, countText, durationText, escapeHtml, htmlTable } from "../host/html.ts";
+import type { PicturedRun } from "./diagram/picture.ts";
 import { commandBox } from "./notes.ts";
 
 /** Of each step, the page has the last events. */

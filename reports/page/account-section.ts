@@ -1,10 +1,11 @@
 /*
  * The account of what was tried, for the page of a run and for an overview.
  */
-import type { Account } from "../../scenarios/findings/account.ts";
-import { totalOf } from "../../scenarios/findings/tally.ts";
-import { shownNameOf } from "../../scenarios/plan/fault-names.ts";
-import { kindMeanings } from "../../scenarios/plan/fault-traits.ts";
+
+import { shownNameOf } from "../../scenarios/plan/faults/fault-names.ts";
+import { kindMeanings } from "../../scenarios/plan/faults/fault-traits.ts";
+import type { Account } from "../../scenarios/verdict/account.ts";
+import { totalOf } from "../../scenarios/verdict/tally.ts";
 import {
   excusedText,
   madeFaultsOf,
@@ -14,7 +15,7 @@ import {
   skippedText,
   statesText,
 } from "../explain/account-text.ts";
-import { amountText, countText, durationText, escapeHtml, htmlTable, numberColumns } from "../html.ts";
+import { amountText, countText, durationText, escapeHtml, htmlTable, numberColumns } from "../host/html.ts";
 import { quietNote } from "./notes.ts";
 
 /** A figure and its caption. A figure of 0 is left out. */

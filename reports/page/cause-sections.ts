@@ -3,12 +3,12 @@
  */
 
 import { createHash } from "node:crypto";
-import { type Finding, findingsOf, shrunkCauseOf } from "../../scenarios/findings/causes.ts";
-import { type PicturedRun, pictureOf, verdictHeading } from "../diagram/picture.ts";
+import { type Finding, findingsOf, shrunkCauseOf } from "../../scenarios/verdict/signature/causes.ts";
 import { explanationOf, firstViolationOf } from "../explain/explanation.ts";
 import { slipText } from "../explain/repeat-line.ts";
-import { escapeHtml } from "../html.ts";
-import { markupText } from "../markup.ts";
+import { escapeHtml } from "../host/html.ts";
+import { markupText } from "../host/markup.ts";
+import { type PicturedRun, pictureOf, verdictHeading } from "./diagram/picture.ts";
 import { quietNote } from "./notes.ts";
 
 /** Further causes have only their sentence. */

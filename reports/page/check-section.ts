@@ -10,7 +10,7 @@ import { returnText, watchText } from "../../scenarios/history/operation-text.ts
 import { pairOperations } from "../explain/history/pairs.ts";
 import { callerOf, type ShownEvent, watcherOf } from "../explain/history/shown-history.ts";
 import { ownTimesOf } from "../explain/history/summary.ts";
-import { amountText, countText, escapeHtml, historyTimeText, htmlTable } from "../html.ts";
+import { amountText, countText, escapeHtml, historyTimeText, htmlTable } from "../host/html.ts";
 
 /** The page says how many it leaves out. */
 const violationsShownMax = 20;

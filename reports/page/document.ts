@@ -5,7 +5,7 @@
 import { createHash } from "node:crypto";
 import { gzipSync } from "node:zlib";
 import { toolVersion } from "../../scenarios/version.ts";
-import { escapeHtml } from "../html.ts";
+import { escapeHtml } from "../host/html.ts";
 import { pageScript } from "./scripts.ts";
 import { style } from "./style.ts";
 

@@ -3,11 +3,10 @@
  * impact of a drill's faults.
  */
 
-import { shortened } from "../../scenarios/drive/logs/crash-log.ts";
 import { testedOf, testedText } from "../../scenarios/history/tested.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
-import type { RunResult } from "../../scenarios/run.ts";
-import { faultlineLine } from "../command-line.ts";
+import { shortened } from "../../scenarios/run/logs/crash-log.ts";
+import type { RunResult } from "../../scenarios/verdict/run-result.ts";
 import { linesOfCluster } from "../explain/cluster-text.ts";
 import { likelyCausesOf, recordOf } from "../explain/drill-record.ts";
 import { drillTrialText } from "../explain/drill-trial.ts";
@@ -17,7 +16,8 @@ import { logLinesOf } from "../explain/history/log-steps.ts";
 import { impactTable } from "../explain/impact-table.ts";
 import { repeatLine } from "../explain/repeat-line.ts";
 import { headlineOf } from "../explain/verdict.ts";
-import { codeBlock, lightMarkdownText } from "../markdown.ts";
+import { faultlineLine } from "../host/command-line.ts";
+import { codeBlock, lightMarkdownText } from "../host/markdown.ts";
 
 const logLinesMax = 12;
 const logsNote =

@@ -10,18 +10,18 @@
 import { counted } from "../../core/text.ts";
 import { isExpected } from "../../scenarios/check/expected-violation.ts";
 import { type CheckResult, hasEvidence } from "../../scenarios/check/verdict.ts";
-import { accountOfRun } from "../../scenarios/findings/account.ts";
-import { knownCausesOf, type Problem } from "../../scenarios/findings/judgement.ts";
-import type { Untested } from "../../scenarios/findings/untested.ts";
 import { testedOf, testedText } from "../../scenarios/history/tested.ts";
-import { messageOfTest } from "../../scenarios/program/go/go-tests.ts";
-import type { RunSummary, TestResult } from "../../scenarios/run.ts";
+import { messageOfTest } from "../../scenarios/targets/client/go/go-tests.ts";
+import { accountOfRun } from "../../scenarios/verdict/account.ts";
+import { knownCausesOf, type Problem } from "../../scenarios/verdict/judgement.ts";
+import type { RunSummary, TestResult } from "../../scenarios/verdict/run-result.ts";
+import type { Untested } from "../../scenarios/verdict/untested.ts";
 import { toolVersion } from "../../scenarios/version.ts";
 import type { JudgedCampaign } from "../explain/campaign/campaign.ts";
 import { runsIn } from "../explain/campaign/totals.ts";
 import { repeatLine } from "../explain/repeat-line.ts";
 import { untestedText } from "../explain/untested-text.ts";
-import { escapeXml } from "../html.ts";
+import { escapeXml } from "../host/html.ts";
 
 interface Suite {
   readonly name: string;

@@ -1,9 +1,9 @@
 /*
  * The messages between the machines of a folder with their whole text, and the log lines that the run without faults lacks.
  */
-import { printable } from "../../scenarios/log/identity.ts";
-import type { RunResult } from "../../scenarios/run.ts";
-import { escapeHtml, htmlTable, secondsText } from "../html.ts";
+import { printable } from "../../scenarios/history/logs/identity.ts";
+import type { RunResult } from "../../scenarios/verdict/run-result.ts";
+import { escapeHtml, htmlTable, secondsText } from "../host/html.ts";
 import { quietNote } from "./notes.ts";
 
 const lineLengthMax = 1_100;

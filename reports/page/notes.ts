@@ -4,7 +4,7 @@
 import { testedByAll, testedText } from "../../scenarios/history/tested.ts";
 import { likelyCausesOf, type RecordedDrill } from "../explain/drill-record.ts";
 import { findingOf } from "../explain/verdict.ts";
-import { escapeHtml } from "../html.ts";
+import { escapeHtml } from "../host/html.ts";
 
 /** A line that the reader must not miss. @param title a constant */
 export const warning = (title: string, text: string): string =>

@@ -2,13 +2,13 @@
  * The first part of an overview: each cause of failure once, with the picture of its smallest example.
  */
 
-import { shrunkCauseOf } from "../../scenarios/findings/causes.ts";
-import { type PicturedRun, pictureOf, verdictHeading } from "../diagram/picture.ts";
+import { shrunkCauseOf } from "../../scenarios/verdict/signature/causes.ts";
 import { areAtPoints, type Cause, runsText, seedsText } from "../explain/campaign/causes.ts";
 import { repeatLine } from "../explain/repeat-line.ts";
-import { amountText, countText, escapeHtml } from "../html.ts";
-import { markupText } from "../markup.ts";
+import { amountText, countText, escapeHtml } from "../host/html.ts";
+import { markupText } from "../host/markup.ts";
 import { causeAnchor } from "./cause-sections.ts";
+import { type PicturedRun, pictureOf, verdictHeading } from "./diagram/picture.ts";
 import { commandBox, findingNote, likelyNote, warning } from "./notes.ts";
 
 export interface PicturedCause extends Cause {

@@ -4,8 +4,8 @@
  */
 import { scenarioNamed } from "../../scenarios/catalog/index.ts";
 import { simulatesOwnCore } from "../../scenarios/history/tested.ts";
-import type { RunSummary } from "../../scenarios/run.ts";
-import { escapeHtml } from "../html.ts";
+import type { RunSummary } from "../../scenarios/verdict/run-result.ts";
+import { escapeHtml } from "../host/html.ts";
 import { modeOfChecks, replayButton } from "./replay-section.ts";
 
 export interface OverviewRow {

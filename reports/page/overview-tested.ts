@@ -5,14 +5,14 @@
 
 import { allChecks } from "../../scenarios/check/all.ts";
 import { furtherChecks } from "../../scenarios/check/further-checks.ts";
-import { commandsRow, nodeChecks } from "../../scenarios/drive/checks/table.ts";
-import type { RunSummary } from "../../scenarios/run.ts";
+import { commandsRow, nodeChecks } from "../../scenarios/run/checks/table.ts";
+import type { RunSummary } from "../../scenarios/verdict/run-result.ts";
 import { callsOfRuns, madeFaultsText } from "../explain/account-text.ts";
 import { caughtRunsOf, caughtText, heldRunsOf, type JudgedCampaign } from "../explain/campaign/campaign.ts";
 import { runsIn } from "../explain/campaign/totals.ts";
 import { checksOfFolders } from "../explain/check-names.ts";
 import { rankedChecks } from "../explain/held-text.ts";
-import { amountText, countText, escapeHtml, htmlTable, latencyText, numberColumns } from "../html.ts";
+import { amountText, countText, escapeHtml, htmlTable, latencyText, numberColumns } from "../host/html.ts";
 import { accountSection } from "./account-section.ts";
 import { type OverviewRow, openerOf } from "./overview-rows.ts";
 

@@ -4,7 +4,6 @@
 
 import { failsAsExpected } from "../../scenarios/check/expected-violation.ts";
 import type { VerdictWord } from "../../scenarios/check/verdict.ts";
-import { verdictBadge } from "../diagram/picture.ts";
 import { callsOfRuns } from "../explain/account-text.ts";
 import { failureNamesOf, type JudgedCampaign, tallyText } from "../explain/campaign/campaign.ts";
 import type { ListedRun } from "../explain/campaign/causes.ts";
@@ -13,9 +12,10 @@ import { type RunTotals, runsIn } from "../explain/campaign/totals.ts";
 import { shownChecksOf } from "../explain/check-names.ts";
 import { hasRecord } from "../explain/drill-record.ts";
 import { repeatLine } from "../explain/repeat-line.ts";
-import { amountText, countText, durationText, escapeHtml, htmlTable, numberColumns } from "../html.ts";
-import { markupText } from "../markup.ts";
+import { amountText, countText, durationText, escapeHtml, htmlTable, numberColumns } from "../host/html.ts";
+import { markupText } from "../host/markup.ts";
 import { shortNote } from "./account-section.ts";
+import { verdictBadge } from "./diagram/picture.ts";
 import { documentOf } from "./document.ts";
 import { quietNote, testedNote, warning } from "./notes.ts";
 import { causeSection, type PicturedCause } from "./overview-causes.ts";

@@ -2,8 +2,8 @@
  * The place of a page where runs are replayed, and the buttons that open a run there. `browser/replay/` fills it.
  */
 import type { CheckResult } from "../../scenarios/check/verdict.ts";
-import type { OfferedRun, ReplayOrder } from "../../scenarios/replay.ts";
-import { escapeHtml } from "../html.ts";
+import type { OfferedRun, ReplayOrder } from "../../scenarios/verdict/replay-messages.ts";
+import { escapeHtml } from "../host/html.ts";
 import { pack } from "./document.ts";
 
 /** @param buttons shown at its top. Without any, the section is hidden until a button elsewhere opens a run. */

@@ -5,8 +5,8 @@
 
 import type { FaultEvent } from "../../scenarios/history/history.ts";
 import { memberTitle, type Tested } from "../../scenarios/history/tested.ts";
-import { faultTable, isFaultName } from "../../scenarios/plan/faults.ts";
-import type { ClusterState } from "../../scenarios/run.ts";
+import { faultTable, isFaultName } from "../../scenarios/plan/faults/faults.ts";
+import type { ClusterState } from "../../scenarios/verdict/run-result.ts";
 import { type RecordedDrill, recordOf } from "../explain/drill-record.ts";
 import type { ShownPair } from "../explain/history/pairs.ts";
 import { figuresOf } from "../explain/history/summary.ts";
@@ -22,7 +22,7 @@ import {
   numberColumns,
   secondsText,
   utcText,
-} from "../html.ts";
+} from "../host/html.ts";
 import { dataElement, pack } from "./document.ts";
 
 /** The page says how many it leaves out. */

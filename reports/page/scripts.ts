@@ -1,5 +1,5 @@
 /*
- * The two scripts that a page carries. The build writes them (`entry/bundler`), so that writing a
+ * The two scripts that a page carries. The build writes them (`chaos/package/bundler`), so that writing a
  * page only copies text. A program with a planted bug replaces this module.
  */
 import { readFileSync } from "node:fs";

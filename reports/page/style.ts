@@ -3,7 +3,7 @@
  * the page's script reads too, so that they follow light and dark mode. They come from Okabe and Ito's palette for
  * colour-blind readers, and no meaning depends on a colour alone.
  */
-import { cycleStyle } from "../diagram/cycle.ts";
+import { cycleStyle } from "./diagram/cycle.ts";
 
 const colours = `
 :root {

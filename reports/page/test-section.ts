@@ -1,9 +1,9 @@
 /*
  * The results of a program's own tests, for the page of a run and for an overview.
  */
-import type { RunResult } from "../../scenarios/run.ts";
+import type { RunResult } from "../../scenarios/verdict/run-result.ts";
 import { type SummedTest, summedTests } from "../explain/program/test-results.ts";
-import { amountText, escapeHtml, htmlTable } from "../html.ts";
+import { amountText, escapeHtml, htmlTable } from "../host/html.ts";
 
 /** With more tests, those that have passed are folded. */
 const shownMax = 20;

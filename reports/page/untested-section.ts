@@ -1,9 +1,9 @@
 /*
  * The list of what was not tested, for the page of a run and for an overview.
  */
-import type { Untested } from "../../scenarios/findings/untested.ts";
+import type { Untested } from "../../scenarios/verdict/untested.ts";
 import { untestedText } from "../explain/untested-text.ts";
-import { countText, escapeHtml } from "../html.ts";
+import { countText, escapeHtml } from "../host/html.ts";
 
 /** Further entries are folded. */
 const shownMax = 20;

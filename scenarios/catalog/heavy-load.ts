@@ -3,13 +3,13 @@
  * topics.
  */
 
-import { scenario } from "../authoring/define-scenario.ts";
-import { isRepair, type PlannedFault } from "../plan/faults.ts";
+import { isRepair, type PlannedFault } from "../plan/faults/faults.ts";
+import { at } from "../plan/faults/timeline.ts";
 import type { GenerationContext, Scenario } from "../plan/scenario.ts";
-import { at } from "../plan/timeline.ts";
 import { oneOf } from "../random-values.ts";
-import { unvaried, variantOf } from "./search/search-scenario.ts";
-import { searchTopics } from "./search/topics.ts";
+import { scenario } from "../search/authoring/define-scenario.ts";
+import { unvaried, variantOf } from "./topics/search-scenario.ts";
+import { searchTopics } from "./topics/topics.ts";
 
 export default scenario({
   ...unvaried,

@@ -49,8 +49,8 @@ import isolatedLeaderFlooded from "./network/isolated-leader-flooded.ts";
 import leaderCutOff from "./network/leader-cut-off.ts";
 import majorityLostThenBack from "./network/majority-lost-then-back.ts";
 import oneWayLinks from "./network/one-way-links.ts";
-import { searchScenarios } from "./search/index.ts";
 import steady from "./steady.ts";
+import { searchScenarios } from "./topics/index.ts";
 
 /** Sorted by name. */
 export const scenarios: readonly Scenario[] = [

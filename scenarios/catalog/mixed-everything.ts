@@ -8,12 +8,17 @@
  */
 
 import { defaultMemberConfig, type MemberConfig, type Random } from "../../core/index.ts";
-import { scenario } from "../authoring/define-scenario.ts";
-import { repeatFault } from "../generate/sequence.ts";
-import { withOneStateLoss } from "../generate/short/one-state-loss.ts";
-import { membershipChanges } from "../generate/short/random-changes.ts";
-import { generateShortRun } from "../generate/short/short-run.ts";
-import { mayCheckpoint } from "../generate/short/topics.ts";
+import { standardChecks } from "../plan/checks.ts";
+import type { PlannedFault } from "../plan/faults/faults.ts";
+import type { WorldProfile } from "../plan/profile.ts";
+import type { GenerationContext, World } from "../plan/scenario.ts";
+import { oneOf, withProbability } from "../random-values.ts";
+import { scenario } from "../search/authoring/define-scenario.ts";
+import { repeatFault } from "../search/generate/sequence.ts";
+import { withOneStateLoss } from "../search/generate/short/one-state-loss.ts";
+import { membershipChanges } from "../search/generate/short/random-changes.ts";
+import { generateShortRun } from "../search/generate/short/short-run.ts";
+import { mayCheckpoint } from "../search/generate/short/topics.ts";
 import {
   clockDrifts,
   clockJumps,
@@ -22,15 +27,10 @@ import {
   plainClasses,
   swarmOf,
   transfers,
-} from "../generate/swarm.ts";
-import { generateRareTuning } from "../generate/tuning.ts";
-import { withVisiblePauses } from "../generate/visible-pauses.ts";
-import { combinedWorkload } from "../generate/workload/combined.ts";
-import { standardChecks } from "../plan/checks.ts";
-import type { PlannedFault } from "../plan/faults.ts";
-import type { WorldProfile } from "../plan/profile.ts";
-import type { GenerationContext, World } from "../plan/scenario.ts";
-import { oneOf, withProbability } from "../random-values.ts";
+} from "../search/generate/swarm.ts";
+import { generateRareTuning } from "../search/generate/tuning.ts";
+import { withVisiblePauses } from "../search/generate/visible-pauses.ts";
+import { combinedWorkload } from "../search/generate/workload/combined.ts";
 
 /** A long run costs as much as about 20 short ones. */
 const longRunEvery = 300;

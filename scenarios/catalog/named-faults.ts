@@ -3,7 +3,7 @@
  * one refuses the scenario. The search and its scenarios adapt to the target instead.
  */
 import type { Scenario } from "../plan/scenario.ts";
-import type { NamedFaults } from "../server/fit-plan.ts";
+import type { NamedFaults } from "../search/fit-plan.ts";
 import { scenarios } from "./index.ts";
 
 /** For the plans of this scenario, unless a user has written or extended it. */

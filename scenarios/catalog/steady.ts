@@ -2,8 +2,8 @@
  * A run without faults. If it fails, the bug is in normal operation.
  */
 
-import { scenario } from "../authoring/define-scenario.ts";
 import { inMostSeeds } from "../plan/scenario.ts";
+import { scenario } from "../search/authoring/define-scenario.ts";
 
 export default scenario({
   name: "steady",

@@ -5,7 +5,7 @@
 
 import type { HistoryEvent } from "../history/history.ts";
 import { type CheckName, checkNames, isCheckName } from "../plan/checks.ts";
-import { byStoreCheck } from "../workload/index.ts";
+import { byStoreCheck } from "../workloads/index.ts";
 import { CheckContext, type CheckOptions, defaultCheckOptions } from "./context.ts";
 import { requireEvidence } from "./evidence.ts";
 import { checkConvergence } from "./guarantees/convergence.ts";

@@ -13,7 +13,7 @@ import { isUnimplemented } from "../history/call-errors.ts";
 import type { HistoryEvent } from "../history/history.ts";
 import { answerWrote, type CompactHistory, type Op, unreported } from "../history/operations.ts";
 import { type CheckName, lossChecks } from "../plan/checks.ts";
-import { type AnyStoreWorkload, byStoreCheck, isStoreWrite, storeWorkloads, workloadOf } from "../workload/index.ts";
+import { type AnyStoreWorkload, byStoreCheck, isStoreWrite, storeWorkloads, workloadOf } from "../workloads/index.ts";
 import { crashesIn } from "./member-crashes.ts";
 import { type CheckResult, hasEvidence, lackingResult, noAnswerText, untestedResult } from "./verdict.ts";
 

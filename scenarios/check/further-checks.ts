@@ -1,5 +1,5 @@
 /*
- * Describes, for `faultline list checks`, the results that have no row in drive/checks/table.ts: those about the run
+ * Describes, for `faultline list checks`, the results that have no row in run/checks/table.ts: those about the run
  * itself, and those of the core's simulator, etcd's API, runbooks, programs and recorded histories.
  */
 

@@ -3,7 +3,7 @@
  */
 
 import type { CompactHistory } from "../history/operations.ts";
-import { harmOfFault } from "../plan/faults.ts";
+import { harmOfFault } from "../plan/faults/faults.ts";
 
 export interface MemberCrash {
   /** The position of its event. */

@@ -4,8 +4,8 @@
  */
 
 import type { HistoryEvent } from "../history/history.ts";
-import type { Signature } from "../log/signature.ts";
-import type { Anomaly, Judgement } from "../workload/workload.ts";
+import type { Signature } from "../history/logs/signature.ts";
+import type { Anomaly, Judgement } from "../workloads/workload.ts";
 import type { Trigger } from "./triggers.ts";
 
 /** Only "holds" passes. "unknown": a limit was reached, or the history shows too little. */

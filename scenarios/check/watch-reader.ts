@@ -18,7 +18,7 @@ import {
 import { kvText } from "../history/operation-text.ts";
 import { type CompactHistory, never, type Watch, type WatchReplyAt } from "../history/operations.ts";
 import { isOwnTarget } from "../history/tested.ts";
-import { quoteKey } from "../workload/texts.ts";
+import { quoteKey } from "../workloads/texts.ts";
 import { sameKv } from "./order/key-values.ts";
 import { isInside, type LogChange, type LogEntry, type RevisionLog } from "./revision-log.ts";
 import { firstOfEachRule, type Violation } from "./verdict.ts";

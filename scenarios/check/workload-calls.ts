@@ -4,8 +4,8 @@
 
 import { opText } from "../history/operation-text.ts";
 import { type CompactHistory, finalPositionOf, type Op } from "../history/operations.ts";
-import { isOfWorkload } from "../workload/index.ts";
-import type { Call, Calls, Tagged, Workload } from "../workload/workload.ts";
+import { isOfWorkload } from "../workloads/index.ts";
+import type { Call, Calls, Tagged, Workload } from "../workloads/workload.ts";
 import { restartsIn } from "./member-crashes.ts";
 
 const callOf = (op: Op): Call => ({ ...op, request: op.step.source, text: () => opText(op) });

@@ -5,8 +5,8 @@
  * A call that can wait goes through `pass`, and any other through `passAtOnce`.
  */
 import type { Later } from "../later.ts";
-import type { FileKind } from "../plan/fault-fields.ts";
-import type { FaultOf } from "../plan/faults.ts";
+import type { FileKind } from "../plan/faults/fault-fields.ts";
+import type { FaultOf } from "../plan/faults/faults.ts";
 import type { DiskUse } from "./disk-use.ts";
 import type { TreeError } from "./file-tree.ts";
 

@@ -3,7 +3,7 @@
  */
 
 import { unreachable } from "../../core/index.ts";
-import { quoteKey } from "../workload/texts.ts";
+import { quoteKey } from "../workloads/texts.ts";
 import type { AuthOperation } from "./history.ts";
 
 /** Describes a change of users, roles or authentication. */

@@ -5,8 +5,8 @@
 
 import { unreachable } from "../../core/index.ts";
 import { firstIndex } from "../binary-search.ts";
-import { isOfStore, type StoreRequest } from "../workload/index.ts";
-import { staleCompare } from "../workload/registers/calls.ts";
+import { isOfStore, type StoreRequest } from "../workloads/index.ts";
+import { staleCompare } from "../workloads/registers/calls.ts";
 import { ColumnBuffer } from "./columns.ts";
 import { placeCompactions } from "./compactions.ts";
 import {

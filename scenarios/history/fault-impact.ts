@@ -1,5 +1,5 @@
 /*
- * What one fault of a drill has meant for the clients. scenarios/impact/ measures it.
+ * What one fault of a drill has meant for the clients. scenarios/run/impact/ measures it.
  */
 
 import type { HistoryEvent } from "./history.ts";

@@ -7,8 +7,8 @@
  */
 
 import type { Retention } from "../../core/index.ts";
-import type { StoreAnswer, StoreRequest } from "../workload/index.ts";
-import type { HistoryKeyValue, KvOperation } from "../workload/registers/calls.ts";
+import type { StoreAnswer, StoreRequest } from "../workloads/index.ts";
+import type { HistoryKeyValue, KvOperation } from "../workloads/registers/calls.ts";
 import type { Tested } from "./tested.ts";
 
 /** The first event of a history: its format and the run that it comes from. */
@@ -41,7 +41,7 @@ export type {
   PutOperation,
   RangeOperation,
   TxnOperation,
-} from "../workload/registers/calls.ts";
+} from "../workloads/registers/calls.ts";
 
 /** Enables authentication, or changes users or roles. */
 export type AuthOperation = { readonly op: "auth" } & (
@@ -85,7 +85,7 @@ export type EtcdOperation =
   | LoginOperation;
 
 /** Whether an operation, a planned one or an answer reads or writes keys. */
-export { isOfRegister as isKv } from "../workload/registers/calls.ts";
+export { isOfRegister as isKv } from "../workloads/registers/calls.ts";
 
 /** Bodies of replies. Each inner reply of a transaction has the `revision` of its own header. */
 export type OperationAnswer =

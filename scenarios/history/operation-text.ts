@@ -3,9 +3,9 @@
  * parses these lines.
  */
 import { firstWords } from "../../core/text.ts";
-import { storeWorkloadOf } from "../workload/index.ts";
-import { staleCompare } from "../workload/registers/calls.ts";
-import { listShownMax, quoteBytes, valueBeside } from "../workload/texts.ts";
+import { storeWorkloadOf } from "../workloads/index.ts";
+import { staleCompare } from "../workloads/registers/calls.ts";
+import { listShownMax, quoteBytes, valueBeside } from "../workloads/texts.ts";
 import { authText } from "./auth-text.ts";
 import type {
   CompareOperation,

@@ -1,6 +1,6 @@
 import { unreachable } from "../../core/index.ts";
-import { storeWorkloadOf } from "../workload/index.ts";
-import { unreported } from "../workload/registers/calls.ts";
+import { storeWorkloadOf } from "../workloads/index.ts";
+import { unreported } from "../workloads/registers/calls.ts";
 import type {
   CompareOperation,
   HistoryEvent,

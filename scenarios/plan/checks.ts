@@ -1,7 +1,7 @@
 /*
  * The names of the checks that a plan can request. check/all.ts describes each one.
  */
-import { type StoreCheck, storeWorkloads } from "../workload/index.ts";
+import { type StoreCheck, storeWorkloads } from "../workloads/index.ts";
 
 const standard = ["linearizable", "watch", "leases", "serializable", "replicas", "durable", "progress"] as const;
 /** The checks that apply to etcd's API. */

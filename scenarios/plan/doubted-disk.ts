@@ -3,7 +3,7 @@
  * such a member can expect progress only when all members are healed.
  */
 import type { MemberConfig } from "../../core/index.ts";
-import type { PlannedFault } from "./faults.ts";
+import type { PlannedFault } from "./faults/faults.ts";
 
 export const mayDoubtDisk = (configs: readonly Partial<MemberConfig>[], faults: readonly PlannedFault[]): boolean =>
   configs.some(({ distrustDisk }) => distrustDisk) || faults.some(({ fault }) => fault.fault === "restoreDisk");

@@ -2,10 +2,10 @@
  * The parts of a plan that only a folder of test commands has. ../folder/ generates them and carries them out.
  */
 
-import { budgetNames } from "../budget/limits.ts";
 import { listOf, name, objectOf, oneOfTexts, text, trueOrFalse, type ValueOf, wholeNumber } from "../shape.ts";
+import { budgetNames } from "./budget-limits.ts";
 import { crashState } from "./crash-state.ts";
-import { milliseconds, signedMs } from "./fault-fields.ts";
+import { milliseconds, signedMs } from "./faults/fault-fields.ts";
 import { lossKinds } from "./hazards.ts";
 
 /** The faults that can come at a point. A folder can exclude each by this name. */

@@ -3,7 +3,7 @@
  * fault removed from the plan, does not change the delivery of any other message. Uses integer arithmetic only, which
  * gives equal results on every machine.
  */
-import type { LinkParameters } from "./faults.ts";
+import type { LinkParameters } from "./faults/faults.ts";
 
 /** A reordered message is delayed by up to this many times the longest normal delay. */
 const reorderFactor = 10;

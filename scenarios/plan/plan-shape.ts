@@ -3,7 +3,6 @@
  */
 
 import { memberConfigFields, retiredSettings } from "../../core/index.ts";
-import { budgetNames } from "../budget/limits.ts";
 import { statusTopics } from "../history/history.ts";
 import {
   byTag,
@@ -22,11 +21,12 @@ import {
   trueOrFalse,
   wholeNumber,
 } from "../shape.ts";
-import { storeRequestShapes } from "../workload/index.ts";
+import { storeRequestShapes } from "../workloads/index.ts";
+import { budgetNames } from "./budget-limits.ts";
 import { checkNames } from "./checks.ts";
 import { plannedExercises } from "./exercises.ts";
-import { driftPpm, linkParameters, milliseconds, signedMs } from "./fault-fields.ts";
-import { faultShape } from "./faults.ts";
+import { driftPpm, linkParameters, milliseconds, signedMs } from "./faults/fault-fields.ts";
+import { faultShape } from "./faults/faults.ts";
 import { plannedCommands } from "./folder-plan.ts";
 import { fileSystemKinds, hazardNames } from "./hazards.ts";
 import { architectures, auditNames, leftOutKinds, planFormat, planVersion } from "./plan.ts";

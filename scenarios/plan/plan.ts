@@ -3,7 +3,6 @@
  * Any part of a plan can be removed and the rest keeps its meaning, which makes shrinking possible.
  */
 
-import type { BudgetName } from "../budget/limits.ts";
 import type {
   CompareOperation,
   DeleteRangeOperation,
@@ -11,9 +10,10 @@ import type {
   PutOperation,
   RangeOperation,
 } from "../history/history.ts";
-import { isOffered, storeWorkloads, workloadOf } from "../workload/index.ts";
+import { isOffered, storeWorkloads, workloadOf } from "../workloads/index.ts";
+import type { BudgetName } from "./budget-limits.ts";
 import type { PlannedExercises } from "./exercises.ts";
-import type { LinkParameters, PlannedFault } from "./faults.ts";
+import type { LinkParameters, PlannedFault } from "./faults/faults.ts";
 import type { PlannedCommands } from "./folder-plan.ts";
 import type { FileSystemKind, Hazard } from "./hazards.ts";
 import type { Situation } from "./situations.ts";

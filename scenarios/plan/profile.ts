@@ -2,7 +2,7 @@
  * What generators need to know about a world: how much work it affords, and what it can do. A new world describes itself
  * with a profile, and then gets plans from the same scenarios and the same search.
  */
-import { type Ability, abilities, abilityNames } from "./abilities.ts";
+import { type Ability, abilities, abilityNames } from "./faults/abilities.ts";
 
 /**
  * The kind of members: "sim" is the pure core in the simulator, "real" a program that takes etcd's flags. Scenario files

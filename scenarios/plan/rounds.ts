@@ -2,7 +2,7 @@
  * A plan with the audit "checkpoints" is a series of rounds. Each `healAll` among its faults ends one. The plan's clock
  * then stands still until the cluster has proved healthy, so that no later fault can cure the harm of that round.
  */
-import type { Fault } from "./faults.ts";
+import type { Fault } from "./faults/faults.ts";
 import type { Plan } from "./plan.ts";
 
 /** A part of the fault phase, in planned time. It has the faults and calls after `fromMs`, up to and including `untilMs`. */

@@ -5,7 +5,7 @@
 
 import type { CoveragePoint, MemberConfig, Random } from "../../core/index.ts";
 import { withProbability } from "../random-values.ts";
-import type { LinkParameters, PlannedFault } from "./faults.ts";
+import type { LinkParameters, PlannedFault } from "./faults/faults.ts";
 import type { ExpectedViolation, Plan, PlannedClient, PlannedContenders, PlannedWatch } from "./plan.ts";
 import type { Pace, World, WorldProfile } from "./profile.ts";
 import type { Situation } from "./situations.ts";

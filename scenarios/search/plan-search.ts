@@ -7,10 +7,10 @@
  * features instead.
  */
 import type { Random } from "../../core/index.ts";
-import { generatePlan, variantStreamOf } from "../generate/generate-plan.ts";
-import type { GuidedScenario, Outline } from "../generate/recipe.ts";
 import type { Plan } from "../plan/plan.ts";
 import type { WorldProfile } from "../plan/profile.ts";
+import { generatePlan, variantStreamOf } from "./generate/generate-plan.ts";
+import type { GuidedScenario, Outline } from "./generate/recipe.ts";
 
 export interface PlanSearchOptions {
   /** `combined` for the API of etcd, or the scenario of a store. */

@@ -2,7 +2,7 @@
  * Hides secrets in texts and in results, because reports end up in CI, and the text of a cause in a repository.
  */
 import { textOfBytes, utf8Encode } from "../../core/index.ts";
-import { identityOf } from "../log/identity.ts";
+import { identityOf } from "../history/logs/identity.ts";
 import { isDistinct, plainLengthMin } from "./secrets.ts";
 
 /** Replaces each secret in a text by ***. */

@@ -11,9 +11,9 @@ import { readFileSync } from "node:fs";
 import { allChecks } from "../../scenarios/check/all.ts";
 import { checkJepsen } from "../../scenarios/check/jepsen/jepsen.ts";
 import { decideLinearizable } from "../../scenarios/check/order/linearizable.ts";
-import { checkIndependentKeys } from "../../scenarios/check/order/search/independent-keys.ts";
+import { checkIndependentKeys } from "../../scenarios/check/order/values/independent-keys.ts";
 import { compileHistory } from "../../scenarios/history/compile-history.ts";
-import { parseHistory } from "../check/history-kit.ts";
+import { parseHistory } from "../scenarios/check/history-kit.ts";
 import { history, independentKeys, type KeyWorkload, type Workload } from "./history-load.ts";
 
 function time<Result>(work: () => Result): { readonly ms: number; readonly result: Result } {
@@ -106,7 +106,7 @@ for (const rounds of [1, 20]) {
     `all checks of 6,000 operations, 2 % unknown, watcher: ${(ms / rounds).toFixed(1)} ms each (${rounds} rounds)`,
   );
 }
-const folder = new URL("../check/histories/recorded-etcd/", import.meta.url);
+const folder = new URL("../scenarios/check/histories/recorded-etcd/", import.meta.url);
 const logs = Array.from({ length: 51 }, (_, at) =>
   readFileSync(new URL(`etcd_${String(at).padStart(3, "0")}.log`, folder), "utf8"),
 );

@@ -12,9 +12,9 @@ import { spawnSync } from "node:child_process";
 import { existsSync, mkdirSync, renameSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { parseArgs } from "node:util";
-import { exitCodes } from "../../reports/exit-code.ts";
 import { causesOf, type ListedRun } from "../../reports/explain/campaign/causes.ts";
 import { readBlob } from "../../reports/files/blob.ts";
+import { exitCodes } from "../../reports/host/exit-code.ts";
 import { printFigure } from "./cost/figure.ts";
 
 const entriesMax = 2;

@@ -3,16 +3,16 @@
  */
 
 import { spawnSync } from "node:child_process";
+import type { SearchSummary } from "../../chaos/cli/drill/summary.ts";
 import { faultlineCommand } from "../../chaos/cluster/programs.ts";
-import type { SearchSummary } from "../../chaos/drill/search/summary.ts";
 import type { HistoryEvent } from "../../scenarios/history/history.ts";
-import { faultNames, faultTable } from "../../scenarios/plan/faults.ts";
+import { faultNames, faultTable } from "../../scenarios/plan/faults/faults.ts";
 import { PlanSearch } from "../../scenarios/search/plan-search.ts";
-import { guestOfTarget } from "../../sim/campaign/guest-targets.ts";
-import { subjectOf } from "../../sim/guest/subject-of.ts";
-import { isGuestPlan } from "../../sim/guest/world/target.ts";
-import { SimRandom } from "../../sim/random.ts";
-import { defaultMode } from "../../sim/scope.ts";
+import { SimRandom } from "../../sim/machine/random.ts";
+import { defaultMode } from "../../sim/scopes/scope.ts";
+import { guestOfTarget } from "../../sim/targets/guest-targets.ts";
+import { subjectOf } from "../../sim/targets/subject-of.ts";
+import { isGuestPlan } from "../../sim/world/target.ts";
 import { cpuS } from "./cost/cpu-time.ts";
 
 /** Without stalls, of which a history has hundreds, and without the moments that only lead to a fault. */
@@ -39,8 +39,8 @@ export async function subjectNamed(text: string) {
  * that of native guests and of V8's compilers.
  */
 export async function simulatedFaultsPerMinute(target: string, runs: number): Promise<number> {
-  const built = new URL("../../dist/sim/campaign/pool.js", import.meta.url).href;
-  const { Pool }: typeof import("../../sim/campaign/pool.ts") = await import(built);
+  const built = new URL("../../dist/sim/search/pool.js", import.meta.url).href;
+  const { Pool }: typeof import("../../sim/search/pool.ts") = await import(built);
   const { searched: scenario, profile, complete } = await subjectNamed(target);
   // Successive seeds would have steady and heavy loads four times as often as a search takes them.
   const search = new PlanSearch({

@@ -8,13 +8,13 @@ import type { RunCost } from "./folder-costs.ts";
 
 const [target = ""] = process.argv.slice(2);
 const built = (path: string) => import(join(import.meta.dirname, "../../dist", `${path}.js`));
-const targets: typeof import("../../sim/campaign/guest-targets.ts") = await built("sim/campaign/guest-targets");
-const { subjectOf }: typeof import("../../sim/guest/subject-of.ts") = await built("sim/guest/subject-of");
-const { guestScope }: typeof import("../../sim/guest/scope.ts") = await built("sim/guest/scope");
-const plans: typeof import("../../scenarios/folder/search/plans.ts") = await built("scenarios/folder/search/plans");
-const folders: typeof import("../../sim/guest/servers/folder/subject.ts") = await built(
-  "sim/guest/servers/folder/subject",
+const targets: typeof import("../../sim/targets/guest-targets.ts") = await built("sim/targets/guest-targets");
+const { subjectOf }: typeof import("../../sim/targets/subject-of.ts") = await built("sim/targets/subject-of");
+const { guestScope }: typeof import("../../sim/targets/scope.ts") = await built("sim/targets/scope");
+const plans: typeof import("../../scenarios/targets/folder/search/plans.ts") = await built(
+  "scenarios/targets/folder/search/plans",
 );
+const folders: typeof import("../../sim/targets/folder/subject.ts") = await built("sim/targets/folder/subject");
 const guest = await targets.guestOfTarget(target);
 assert(guest?.folder);
 const folder = folders.keptFolder(guest.folder);

@@ -6,7 +6,7 @@
  */
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { run } from "../../entry/commands/run-job.ts";
+import { run } from "../../chaos/cli/run/run-job.ts";
 import { printFigure } from "./cost/figure.ts";
 import { requireNeedsOf } from "./needs.ts";
 

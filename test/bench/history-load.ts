@@ -2,12 +2,12 @@
  * Generates large histories of a correct store from a seed, for benchmarks and tests of the checks.
  */
 
-import type { IndependentKeys } from "../../scenarios/check/order/search/independent-keys.ts";
-import { anyValue, changed, fits, type KeyValue, noChange } from "../../scenarios/check/order/search/key-operation.ts";
-import { type DescribedOperation, valueText } from "../../scenarios/check/order/search/one-key.ts";
+import type { IndependentKeys } from "../../scenarios/check/order/values/independent-keys.ts";
+import { anyValue, changed, fits, type KeyValue, noChange } from "../../scenarios/check/order/values/key-operation.ts";
+import { type DescribedOperation, valueText } from "../../scenarios/check/order/values/one-key.ts";
 import type { HistoryEvent, HistoryKeyValue } from "../../scenarios/history/history.ts";
 import { never } from "../../scenarios/history/operations.ts";
-import { HistoryRandom } from "../check/generate.ts";
+import { HistoryRandom } from "../scenarios/check/generate.ts";
 
 export interface Workload {
   readonly operations: number;

@@ -4,7 +4,7 @@
  */
 import { existsSync } from "node:fs";
 import { basename, join, resolve } from "node:path";
-import { findProgram } from "../../sim/guest/native/search-path.ts";
+import { findProgram } from "../../sim/linux/search-path.ts";
 import { stock, stockTool } from "./servers.ts";
 
 interface Need {

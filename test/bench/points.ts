@@ -8,7 +8,7 @@ import { execFileSync } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { buildStoreTest, type StoreName } from "../sim/folder/stores/build.ts";
+import { buildStoreTest, type StoreName } from "../sim/targets/folder/stores/build.ts";
 import { cpuS } from "./cost/cpu-time.ts";
 import { printFigure } from "./cost/figure.ts";
 import { requireNeedsOf } from "./needs.ts";

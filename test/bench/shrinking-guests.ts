@@ -7,19 +7,19 @@
  */
 
 import { parseArgs } from "node:util";
-import { callsOf, sizeOf } from "../../scenarios/findings/shrink/shrink-plan.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
-import type { RunResult } from "../../scenarios/run.ts";
 import { PlanSearch } from "../../scenarios/search/plan-search.ts";
-import { guestOfTarget } from "../../sim/campaign/guest-targets.ts";
-import { showingCauseOf, shrinkFailure } from "../../sim/campaign/shrink-failure.ts";
-import { setV8Flags } from "../../sim/campaign/v8-flags.ts";
-import { guestScope } from "../../sim/guest/scope.ts";
-import { subjectOf } from "../../sim/guest/subject-of.ts";
-import { SimRandom } from "../../sim/random.ts";
-import { defaultMode, type RunMode } from "../../sim/scope.ts";
-import { scopeOf } from "../../sim/scope-of-plan.ts";
+import { callsOf, sizeOf } from "../../scenarios/search/shrink/shrink-plan.ts";
+import type { RunResult } from "../../scenarios/verdict/run-result.ts";
+import { SimRandom } from "../../sim/machine/random.ts";
+import { defaultMode, type RunMode } from "../../sim/scopes/scope.ts";
+import { showingCauseOf, shrinkFailure } from "../../sim/search/shrink-failure.ts";
+import { setV8Flags } from "../../sim/search/v8-flags.ts";
+import { guestOfTarget } from "../../sim/targets/guest-targets.ts";
+import { guestScope } from "../../sim/targets/scope.ts";
+import { scopeOf } from "../../sim/targets/scope-of-plan.ts";
+import { subjectOf } from "../../sim/targets/subject-of.ts";
 import { cpuS } from "./cost/cpu-time.ts";
 import { printFigure } from "./cost/figure.ts";
 

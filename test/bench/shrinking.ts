@@ -7,7 +7,7 @@
 import { execFileSync } from "node:child_process";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
-import { shrinkSDefault } from "../../sim/commands/write-run-command.ts";
+import { shrinkSDefault } from "../../sim/cli/write-run-command.ts";
 import type { BugReport } from "../planted/command/bugs-report.ts";
 import { checkout, readBugs } from "../planted/command/planted-bugs.ts";
 import { printFigure } from "./cost/figure.ts";

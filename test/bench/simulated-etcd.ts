@@ -7,10 +7,10 @@
 
 import { scenarioNamed } from "../../scenarios/catalog/index.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
-import { buildsOfTarget } from "../../sim/campaign/etcd-builds.ts";
-import { etcdPlanOf } from "../../sim/guest/servers/etcd/builds.ts";
-import { etcd } from "../../sim/guest/servers/etcd/server.ts";
-import { GuestWorld } from "../../sim/guest/world/world.ts";
+import { etcdPlanOf } from "../../sim/targets/etcd/builds.ts";
+import { buildsOfTarget } from "../../sim/targets/etcd/etcd-builds.ts";
+import { etcd } from "../../sim/targets/etcd/server.ts";
+import { GuestWorld } from "../../sim/world/world.ts";
 import { printFigure } from "./cost/figure.ts";
 import { requireNeedsOf } from "./needs.ts";
 import {

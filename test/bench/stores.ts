@@ -1,6 +1,6 @@
 /*
  * Searches each built-in store in settings that must hold and in settings that must fail, and writes the table of
- * entry/manual/results.md. It takes about 40 minutes, and fails if a verdict is not the expected one.
+ * docs/results.md. It takes about 40 minutes, and fails if a verdict is not the expected one.
  *
  *   npm run drill:stores -- [--jobs 2] [--seed 1] [TARGET…]
  *
@@ -12,10 +12,10 @@ import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { parseArgs } from "node:util";
-import type { SearchSummary } from "../../chaos/drill/search/summary.ts";
+import type { SearchSummary } from "../../chaos/cli/drill/summary.ts";
 
 const root = join(import.meta.dirname, "../..");
-const page = join(root, "entry/manual/results.md");
+const page = join(root, "docs/results.md");
 const searchS = { holds: 600, violated: 300 };
 
 /** A target, and the check that it must violate. The long searches come first. */

@@ -8,7 +8,7 @@ import { spawnSync } from "node:child_process";
 import { appendFileSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { eventsOf } from "../workload/database.ts";
+import { eventsOf } from "../scenarios/workloads/database.ts";
 import { printFigure } from "./cost/figure.ts";
 
 const small = Number(process.argv[2] ?? 100_000);

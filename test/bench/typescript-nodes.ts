@@ -10,9 +10,10 @@ import { cpuOfTreeS } from "./cost/cpu-time.ts";
 import { printFigure } from "./cost/figure.ts";
 
 const compiled = (path: string) => import(new URL(`../../dist/sim/${path}.js`, import.meta.url).href);
-const { Pool }: typeof import("../../sim/campaign/pool.ts") = await compiled("campaign/pool");
-const { storeTargetOf }: typeof import("../../sim/campaign/store-target.ts") = await compiled("campaign/store-target");
-const { subjectOf }: typeof import("../../sim/guest/subject-of.ts") = await compiled("guest/subject-of");
+const { Pool }: typeof import("../../sim/search/pool.ts") = await compiled("search/pool");
+const { storeTargetOf }: typeof import("../../sim/targets/store/store-target.ts") =
+  await compiled("targets/store/store-target");
+const { subjectOf }: typeof import("../../sim/targets/subject-of.ts") = await compiled("targets/subject-of");
 
 const subjects = { "kv.mts": "a Raft with HTTP", "kv-lean.mts": "a Raft with lines over TCP" };
 

@@ -16,13 +16,13 @@ import { requireNeedsOf } from "./needs.ts";
 requireNeedsOf(import.meta.filename);
 
 const work = mkdtempSync(join(tmpdir(), "faultline-bench-"));
-const modules = new URL("../../dist/sim/guest/images", import.meta.url);
+const modules = new URL("../../dist/sim/linux/images", import.meta.url);
 // The peak of getrusage(2) would include the parent's memory.
 const program = `
   import { readFileSync } from "node:fs";
   import { nodeAt, openImage } from "${modules}/image.js";
   import { prepareImages } from "${modules}/prepare.js";
-  import { ownPlatform } from "${modules}/../../campaign/compose/platform.js";
+  import { ownPlatform } from "${modules}/../../targets/folder/compose/platform.js";
   const cpuMs = () => (process.cpuUsage().user + process.cpuUsage().system) / 1000;
   const digests = await prepareImages({ platform: ownPlatform, folder: ".", wanted: [{ service: "app", name: "app" }], onNote() {} });
   const prepareMs = cpuMs();

@@ -10,7 +10,7 @@ import { join, relative, resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { build } from "esbuild";
 import { scopeNames } from "../../scenarios/plan/step-plan.ts";
-import { recordingPlugin } from "../../sim/campaign/search/recording-plugin.ts";
+import { recordingPlugin } from "../../sim/search/guided/recording-plugin.ts";
 import type * as SearchProcess from "../planted/command/search-process.ts";
 
 const { values } = parseArgs({ options: { "cpu-s": { type: "string", default: "600" }, scope: { type: "string" } } });

@@ -21,7 +21,7 @@ export default function setup(): void {
   const certificates = process.env["NODE_EXTRA_CA_CERTS"];
   if (certificates !== undefined) process.env["FAULTLINE_EXTRA_CA_CERTS"] = certificates;
   delete process.env["NODE_EXTRA_CA_CERTS"];
-  const build = ["entry/bundler/build.ts"];
+  const build = ["chaos/package/bundler/build.ts"];
   const { status, stdout, stderr } = spawnSync(process.execPath, build, { cwd: root, encoding: "utf8" });
   if (status !== 0) throw new Error(`the sources do not compile:\n${stdout}${stderr}`);
 }

@@ -23,7 +23,7 @@ import type { Random } from "../../core/ports.ts";
 import type { MemberRecord, Reply, Request, StreamReply, StreamRequest } from "../../core/request.ts";
 import { startMember } from "../../core/start.ts";
 import type { LogSegment } from "../../core/storage/log-store.ts";
-import { SimBackend } from "../../sim/backend/backend.ts";
+import { SimBackend } from "../../sim/scopes/backend/backend.ts";
 import type { NarrowLinks } from "./narrow-links.ts";
 
 /** A deterministic number sequence for election timeouts and lease ids. */

@@ -13,7 +13,7 @@ export const compiledSources: Plugin = {
   resolveId(specifier, importer) {
     if (importer === undefined || !specifier.startsWith(".")) return undefined;
     const path = relative(root, resolve(dirname(importer), specifier));
-    const isProduct = /^(?:(?:core|sim|chaos|scenarios|reports|entry)\/.*|[\w-]+)\.ts$/.test(path);
+    const isProduct = /^(?:(?:core|sim|chaos|scenarios|reports)\/.*|[\w-]+)\.ts$/.test(path);
     return isProduct ? join(root, "dist", path.replace(/\.ts$/, ".js")) : undefined;
   },
 };

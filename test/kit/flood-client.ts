@@ -3,7 +3,7 @@
  * promise each, abandoned streams, answers that are never read, and invalid frames. Each client has one connection.
  */
 import { connect, type Socket } from "node:net";
-import { resetSocket } from "../../chaos/program/proxy/reset-socket.ts";
+import { resetSocket } from "../../chaos/targets/client/proxy/reset-socket.ts";
 import { frameHeadBytes, frameOf, frameTypes, number32, preface, settingIds } from "../../core/wire/http2/frames.ts";
 import { encodeHeaders, HpackDecoder } from "../../core/wire/http2/hpack.ts";
 import { framed } from "../../core/wire/http2/messages.ts";

@@ -10,7 +10,7 @@ import { defaultMemberConfig, type MemberConfig } from "../../core/config.ts";
 import { indexOf, memberIdOf, termOf } from "../../core/ids.ts";
 import type { Entry } from "../../core/raft/message.ts";
 import type { Answer, KeyValue, MemberRecord, RangeAnswer, RangeRequest } from "../../core/request.ts";
-import { SimBackend } from "../../sim/backend/backend.ts";
+import { SimBackend } from "../../sim/scopes/backend/backend.ts";
 
 export const bytes = bytesOfText;
 

@@ -41,7 +41,7 @@ export function commandsOf(block: string): readonly Command[] {
 
 export const readme = readFileSync(join(root, "README.md"), "utf8");
 
-/** These commands need an operator's cluster. test/chaos/hosts/servers.long.test.ts runs them on emulated machines. */
+/** These commands need an operator's cluster. test/chaos/targets/nodes/hosts/servers.long.test.ts runs them on emulated machines. */
 const needsNodes = ({ text }: Command): boolean => text.includes("staging.yaml");
 
 /** The blocks of the README. The commands of each share a shell. */
@@ -55,8 +55,8 @@ export const firstUses: readonly string[] = [
   ...readme.slice(0, readme.indexOf("\n## ")).matchAll(/\| `(.+)` \|$/gm),
 ].map(([, command = ""]) => command);
 
-/** Returns the text of a page in entry/manual. */
-export const manualPage = (name: string): string => readFileSync(join(root, "entry/manual", name), "utf8");
+/** Returns the text of a page in docs. */
+export const manualPage = (name: string): string => readFileSync(join(root, "docs", name), "utf8");
 
 /**
  * Returns the first `console` block of a page of the manual. Its files are the blocks above it that begin with their

@@ -1,8 +1,8 @@
 /*
  * Runs a command of the simulator or of the reports in the test's own process.
  */
-import * as results from "../../reports/commands.ts";
-import * as simulator from "../../sim/commands/index.ts";
+import * as results from "../../reports/cli/index.ts";
+import * as simulator from "../../sim/cli/index.ts";
 
 type Command = (argv: readonly string[]) => Promise<number>;
 

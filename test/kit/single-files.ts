@@ -14,7 +14,7 @@ import { testFiles } from "./long-parts.ts";
  * @throws if there is no filter, or if one matches no file of the first two tiers
  */
 export function filesMatching(filters: readonly string[]): string[] {
-  if (filters.length === 0) throw new Error("give a test file: npm run test:file -- test/raft/quorum.test.ts");
+  if (filters.length === 0) throw new Error("give a test file: npm run test:file -- test/core/raft/quorum.test.ts");
   return filters.flatMap((filter) => {
     const part = relative(root, resolve(root, filter.replace(/:\d+$/, ""))).replaceAll(sep, "/");
     const matching = testFiles.filter((path) => path.includes(part));

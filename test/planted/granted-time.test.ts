@@ -2,7 +2,7 @@
  * A member may grant a lease more time than was requested. It must then keep the time that it has answered.
  */
 import { expect, test } from "vitest";
-import type { scopes } from "../../sim/scopes.ts";
+import type { scopes } from "../../sim/scopes/scopes.ts";
 import type { Replacement } from "./command/code-change.ts";
 import { readBugs } from "./command/planted-bugs.ts";
 import { loadSources } from "./load-sources.ts";
@@ -28,7 +28,7 @@ function brokenRule(name: "server" | "store", replacement: Replacement): string 
   const [bug] = readBugs();
   if (bug === undefined) throw new Error("the checkout has no planted bugs");
   const change = { about: "", replacements: [replacement] };
-  const scope = loadSources<{ scopes: typeof scopes }>("sim/scopes.ts", { ...bug, change }, {}).scopes[name];
+  const scope = loadSources<{ scopes: typeof scopes }>("sim/scopes/scopes.ts", { ...bug, change }, {}).scopes[name];
   for (let seed = 1; seed <= 8; seed++) {
     const { checks } = scope.run(scope.generate({ scenario: name, seed }));
     const [violation] = checks.flatMap(({ violations }) => violations);

@@ -6,7 +6,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import type { SearchSummary } from "../../chaos/drill/search/summary.ts";
+import type { SearchSummary } from "../../chaos/cli/drill/summary.ts";
 import { builtProgram } from "../kit/build.ts";
 import type { Replacement } from "./command/code-change.ts";
 import { readBugs } from "./command/planted-bugs.ts";

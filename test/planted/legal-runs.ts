@@ -3,11 +3,11 @@
  */
 
 import { jsonOfRun } from "../../reports/explain/verdict.ts";
-import { builtInScenario } from "../../reports/files/scenario-file/built-in.ts";
-import type { RunResult } from "../../scenarios/run.ts";
-import { setV8Flags } from "../../sim/campaign/v8-flags.ts";
-import { planOf, runPlan } from "../../sim/cluster/runner.ts";
-import { scopes } from "../../sim/scopes.ts";
+import { builtInScenario } from "../../reports/load/built-in.ts";
+import type { RunResult } from "../../scenarios/verdict/run-result.ts";
+import { planOf, runPlan } from "../../sim/scopes/cluster/runner.ts";
+import { scopes } from "../../sim/scopes/scopes.ts";
+import { setV8Flags } from "../../sim/search/v8-flags.ts";
 
 /** The first scenario runs at its full length, because some changes act only after seconds. */
 export function* runsOf([own = "", common = ""]: readonly string[]): Generator<RunResult<unknown>> {

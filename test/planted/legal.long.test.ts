@@ -13,14 +13,14 @@ const planOf = ({ name }: PlantedBug): string => join(bugsFolder, "legal", `${na
 
 test.each(changes)("a search does not report $name", async (change) => {
   const args = ["--search-runs", "3500", "--jobs", "1", "--out", temporaryFolder()];
-  const { code, errors } = await PlantedCopy.using(change, "sim/commands/sim-command.ts", (copy) =>
+  const { code, errors } = await PlantedCopy.using(change, "sim/cli/sim-command.ts", (copy) =>
     copy.run(args, 280_000, () => {}),
   );
   expect(code, errors).toBe(0);
 });
 
 test.each(changes.filter((it) => existsSync(planOf(it))))("the kept plan of $name holds", async (change) => {
-  const { code, errors } = await PlantedCopy.using(change, "sim/commands/replay-command.ts", (copy) =>
+  const { code, errors } = await PlantedCopy.using(change, "sim/cli/replay-command.ts", (copy) =>
     copy.run([planOf(change), "--out", temporaryFolder()], 280_000, () => {}),
   );
   expect(code, errors).toBe(0);

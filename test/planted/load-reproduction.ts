@@ -1,6 +1,6 @@
 /*
- * Loads the reproduction of a planted bug, with the bug or without it. A reproduction is an interaction file of test/raft or
- * test/storage, a module of test/planted/reproductions, or a test file.
+ * Loads the reproduction of a planted bug, with the bug or without it. A reproduction is an interaction file of test/core/raft or
+ * test/core/storage, a module of test/planted/reproductions, or a test file.
  */
 import { basename, dirname, join } from "node:path";
 import { expect, vi } from "vitest";
@@ -33,9 +33,10 @@ export function loadReproduction(path: string, bug?: PlantedBug): Run {
 function interpreterOf(path: string, bug: PlantedBug | undefined): Interpreter {
   const exported = <Name extends string>(name: Name, file: string): Interpreter =>
     loadSources<Record<Name, Interpreter>>(file, bug, packages)[name];
-  if (path.startsWith("test/raft/testdata/")) return exported("InteractionRunner", "test/raft/interaction-runner.ts");
-  if (path.startsWith("test/storage/testdata/")) {
-    return exported("LogInteractionRunner", "test/storage/interaction-runner.ts");
+  if (path.startsWith("test/core/raft/testdata/"))
+    return exported("InteractionRunner", "test/core/raft/interaction-runner.ts");
+  if (path.startsWith("test/core/storage/testdata/")) {
+    return exported("LogInteractionRunner", "test/core/storage/interaction-runner.ts");
   }
   throw new Error(`${path} is no interaction file, no module of test/planted/reproductions and no test file`);
 }

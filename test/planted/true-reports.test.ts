@@ -2,8 +2,8 @@
  * The reports of Faultline's core with a planted bug are true. The rows cover the kinds of faults and of evidence.
  */
 import { expect, test } from "vitest";
-import type { clusterScope } from "../../sim/cluster/scope.ts";
-import { expectTrueSteps } from "../harness/true-steps.ts";
+import type { clusterScope } from "../../sim/scopes/cluster/scope.ts";
+import { expectTrueSteps } from "../worlds/true-steps.ts";
 import { readBugs } from "./command/planted-bugs.ts";
 import { loadSources } from "./load-sources.ts";
 
@@ -25,7 +25,7 @@ test.for([
   ["read-index-is-capped-at-own-log", "slow-disks", "without"],
 ] as const)("the report of %s in %s is true, %s invariants", ([name, scenario, invariants]) => {
   const bug = bugs.find((it) => it.name === name) ?? expect.unreachable(`no bug is named ${name}`);
-  const scope = loadSources<{ clusterScope: typeof clusterScope }>("sim/cluster/scope.ts", bug, {}).clusterScope;
+  const scope = loadSources<{ clusterScope: typeof clusterScope }>("sim/scopes/cluster/scope.ts", bug, {}).clusterScope;
   for (let seed = 1; seed <= seedsMax; seed++) {
     const run = scope.explain(scope.generate({ scenario, seed }), { verify: false, invariants: invariants === "with" });
     expectTrueSteps(run, `seed ${seed}`);

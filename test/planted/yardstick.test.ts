@@ -2,7 +2,7 @@
  * Checks the statistics of the yardstick on invented runs whose true rates are known.
  */
 import { expect, test } from "vitest";
-import { SimRandom } from "../../sim/random.ts";
+import { SimRandom } from "../../sim/machine/random.ts";
 import { failuresOf, reportOf } from "../bench/yardstick/report.ts";
 import {
   BugClock,

@@ -6,7 +6,7 @@ import { expect, test } from "vitest";
 import { printedBy } from "../kit/printed.ts";
 import { run } from "../kit/run-command.ts";
 import { temporaryFolder } from "../kit/temporary-folder.ts";
-import { buildMsMax, whyNoGo } from "../sim/guest/go.ts";
+import { buildMsMax, whyNoGo } from "../sim/go/go.ts";
 
 test.for<[string, RegExp]>([
   ["raft-kv-snapshot-loop", /majority-stuck \(the log says: raft: failed to get log/],

@@ -7,14 +7,14 @@ import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { beforeAll, describe, expect, test } from "vitest";
 import { readPlanFile } from "../../reports/files/plan-file.ts";
-import { buildsOfTarget } from "../../sim/campaign/etcd-builds.ts";
-import { isGuestPlan } from "../../sim/guest/world/target.ts";
-import { expectTrueReportsIn } from "../harness/true-steps.ts";
+import { buildsOfTarget } from "../../sim/targets/etcd/etcd-builds.ts";
+import { isGuestPlan } from "../../sim/world/target.ts";
 import { printedBy } from "../kit/printed.ts";
 import { run } from "../kit/run-command.ts";
 import { temporaryFolder } from "../kit/temporary-folder.ts";
-import { buildMsMax, whyNoGo } from "../sim/guest/go.ts";
+import { buildMsMax, whyNoGo } from "../sim/go/go.ts";
 import { root } from "../tidy/sources.ts";
+import { expectTrueReportsIn } from "../worlds/true-steps.ts";
 
 const release = "3.7.5";
 const folder = join(import.meta.dirname, "simulated");

@@ -10,7 +10,7 @@ import { parsePlan } from "../../scenarios/plan/plan-format.ts";
 const files = ["plans", "simulated"].flatMap((folder) =>
   readdirSync(join(import.meta.dirname, folder)).map((file) => [folder, file] as const),
 );
-const page = readFileSync(join(import.meta.dirname, "../../entry/manual/results.md"), "utf8");
+const page = readFileSync(join(import.meta.dirname, "../../docs/results.md"), "utf8");
 
 test.each(files)("%s/%s is a valid plan, and the page of results describes it", (folder, file) => {
   expect(parsePlan(readFileSync(join(import.meta.dirname, folder, file), "utf8"))).toMatchObject({ ok: true });

@@ -7,12 +7,12 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
-import type { Untested } from "../../scenarios/findings/untested.ts";
 import type { HistoryEvent } from "../../scenarios/history/history.ts";
+import type { Untested } from "../../scenarios/verdict/untested.ts";
 import { printedBy } from "../kit/printed.ts";
 import { run } from "../kit/run-command.ts";
 import { temporaryFolder } from "../kit/temporary-folder.ts";
-import { buildMsMax, whyNoGo } from "../sim/guest/go.ts";
+import { buildMsMax, whyNoGo } from "../sim/go/go.ts";
 import { type Mistake, plantMistake, raftKvFolder } from "./raft-kv-mistakes.ts";
 
 function search(file: string, runs: number) {

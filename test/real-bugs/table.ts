@@ -8,9 +8,9 @@ import { execFileSync, spawnSync } from "node:child_process";
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
+import type { CauseReport, SearchSummary } from "../../chaos/cli/drill/summary.ts";
 import { faultlineCommand } from "../../chaos/cluster/programs.ts";
-import type { CauseReport, SearchSummary } from "../../chaos/drill/search/summary.ts";
-import { hasBug, type RealBug, realBugs } from "../../scenarios/findings/etcd-bugs.ts";
+import { hasBug, type RealBug, realBugs } from "../../scenarios/verdict/signature/etcd-bugs.ts";
 
 const { values, positionals: binaries } = parseArgs({
   allowPositionals: true,

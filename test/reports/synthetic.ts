@@ -4,10 +4,10 @@
  */
 
 import type { CheckResult } from "../../scenarios/check/verdict.ts";
-import { verdictOfRun } from "../../scenarios/findings/run-verdict.ts";
 import type { HistoryEvent } from "../../scenarios/history/history.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
-import type { RunResult } from "../../scenarios/run.ts";
+import type { RunResult } from "../../scenarios/verdict/run-result.ts";
+import { verdictOfRun } from "../../scenarios/verdict/run-verdict.ts";
 
 export interface SyntheticShape {
   readonly operations: number;

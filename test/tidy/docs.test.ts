@@ -37,9 +37,9 @@ test("links to a section lead to a heading", () => {
 });
 
 test("the index of the manual links to each of its pages", () => {
-  const manual = pages.filter(({ path }) => path.startsWith("entry/manual/"));
+  const manual = pages.filter(({ path }) => path.startsWith("docs/"));
   const linked = manual.filter(({ path }) => path.endsWith("README.md")).flatMap(linksOf);
-  expect(manual.map(({ path }) => path).filter((path) => !linked.includes(path))).toEqual(["entry/manual/README.md"]);
+  expect(manual.map(({ path }) => path).filter((path) => !linked.includes(path))).toEqual(["docs/README.md"]);
 });
 
 test("source files named in backticks exist", () => {

@@ -8,7 +8,7 @@ import { dataFilesIn } from "../kit/datadriven.ts";
 import { root } from "./sources.ts";
 
 /** Folders with interaction files, and the least number of files in each. */
-const folders = { "test/raft/testdata": 40, "test/storage/testdata": 8 } as const;
+const folders = { "test/core/raft/testdata": 40, "test/core/storage/testdata": 8 } as const;
 
 /** Returns what is wrong with the start of a file; undefined if it states a rule and an example follows. */
 function faultOf(text: string): string | undefined {

@@ -1,5 +1,5 @@
 /*
- * Only sim/node-internals/ may fetch a private part of Node, because it probes each before the first use.
+ * Only sim/node/internals/ may fetch a private part of Node, because it probes each before the first use.
  */
 import { expect, test } from "vitest";
 import { sourceFiles } from "./sources.ts";
@@ -14,12 +14,12 @@ const usersIn = (folders: readonly string[]): readonly string[] =>
     .map(({ path }) => path);
 
 test("the code that runs JavaScript in the simulator uses no private part of Node", () => {
-  expect(usersIn(["sim/sandbox", "sim/program", "sim/guest/script", "sim/guest/servers", "sim/guest/world"])).toEqual(
-    [],
-  );
+  expect(
+    usersIn(["sim/node/sandbox", "sim/targets/client", "sim/node/in-process", "sim/targets", "sim/world"]),
+  ).toEqual([]);
 });
 
 test("the check sees each file that does", () => {
   const names = ["event-loop", "fetch", "http", "http2", "probe", "readline", "sockets"];
-  expect(usersIn(["sim/node-internals"])).toEqual(names.map((name) => `sim/node-internals/${name}.ts`));
+  expect(usersIn(["sim/node/internals"])).toEqual(names.map((name) => `sim/node/internals/${name}.ts`));
 });

@@ -4,7 +4,7 @@
 import { expect, test } from "vitest";
 import { productFolders, resolveImport, sourceFiles } from "./sources.ts";
 
-const folder = "sim/guest/native/processor/";
+const folder = "sim/linux/processor/";
 const chooser = `${folder}current.ts`;
 const implementationOf = (path: string): string | undefined => /\/processor\/(?!contract\/)([^/]+)\//.exec(path)?.[1];
 
@@ -26,7 +26,7 @@ const asks = (code: string): boolean => questions.some((question) => question.te
 
 test("no other file of the simulator asks which processor is in use", () => {
   // The check of the host must name a processor that has no implementation. The package of esbuild's program names one too.
-  const exempt = ["sim/guest/native/support.ts", "sim/guest/script/loader/transform.ts"];
+  const exempt = ["sim/linux/support.ts", "sim/node/in-process/loader/transform.ts"];
   const files = sourceFiles(["scenarios", "sim"]).filter(({ path }) => !exempt.includes(path));
   expect(files.filter(({ code }) => asks(code)).map(({ path }) => path)).toEqual([chooser]);
 });

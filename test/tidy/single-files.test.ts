@@ -5,11 +5,11 @@ import { expect, test } from "vitest";
 import { filesMatching, useOfBuild, whyBuilt } from "../kit/single-files.ts";
 
 test("a test of the core runs from the sources", () => {
-  expect(whyBuilt("test/raft/quorum.test.ts")).toBeUndefined();
+  expect(whyBuilt("test/core/raft/quorum.test.ts")).toBeUndefined();
 });
 
 test("a test gets the build if it uses real processes, or if a module that it imports reaches the build", () => {
-  expect(whyBuilt("test/readme.real.test.ts")).toBe("test/readme.real.test.ts uses real processes");
+  expect(whyBuilt("test/docs/readme.real.test.ts")).toBe("test/docs/readme.real.test.ts uses real processes");
   expect(whyBuilt("test/kit/run-command.ts")).toBeDefined();
   expect(whyBuilt("reports/page/overview.ts")).toMatch(/^(?!reports\/page\/overview\.ts)\S+\.ts \w/);
 });
@@ -31,13 +31,15 @@ test("the name of the product in a string is no import", () => {
 });
 
 test("a filter is a part of a path, with or without a line number", () => {
-  for (const filter of ["./test/raft/quorum.test.ts", "test/raft/quorum.test.ts:12", "raft/quorum.test"]) {
-    expect(filesMatching([filter])).toEqual(["test/raft/quorum.test.ts"]);
+  for (const filter of ["./test/core/raft/quorum.test.ts", "test/core/raft/quorum.test.ts:12", "raft/quorum.test"]) {
+    expect(filesMatching([filter])).toEqual(["test/core/raft/quorum.test.ts"]);
   }
 });
 
 test("a missing filter, an unknown file and a long test are refused with a remedy", () => {
   expect(() => filesMatching([])).toThrow("give a test file");
   expect(() => filesMatching(["test/gone.test.ts"])).toThrow("no test file has test/gone.test.ts in its path");
-  expect(() => filesMatching(["test/readme.long.test.ts"])).toThrow("npm run test:long -- test/readme.long.test.ts");
+  expect(() => filesMatching(["test/docs/readme.long.test.ts"])).toThrow(
+    "npm run test:long -- test/docs/readme.long.test.ts",
+  );
 });

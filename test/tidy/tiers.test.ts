@@ -92,7 +92,7 @@ test("an unknown name of a long part is refused with the list of parts", () => {
   expect([status, stderr]).toEqual([2, expect.stringContaining(longParts.join(" "))]);
 });
 
-const sample = (code: string): SourceFile => ({ path: "test/mvcc/a.test.ts", text: code, code, imports: [] });
+const sample = (code: string): SourceFile => ({ path: "test/core/a.test.ts", text: code, code, imports: [] });
 
 test.each([
   'await waitUntil(isReady, "a member");',

@@ -1,9 +1,9 @@
 /*
  * The links between members. A link is one direction between two members.
  */
-import type { LinkParameters } from "../../../scenarios/plan/faults.ts";
+import type { LinkParameters } from "../../../scenarios/plan/faults/faults.ts";
 
-export { type Link, linksBetween } from "../../../scenarios/drive/machines.ts";
+export { type Link, linksBetween } from "../../../scenarios/run/faults/machines.ts";
 
 /** Addresses as `host:port`. */
 export interface MemberEndpoints {

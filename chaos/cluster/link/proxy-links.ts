@@ -4,7 +4,7 @@
  */
 
 import type { Random } from "../../../core/index.ts";
-import type { LinkParameters } from "../../../scenarios/plan/faults.ts";
+import type { LinkParameters } from "../../../scenarios/plan/faults/faults.ts";
 import type { ProcessIdentity } from "../process/process-tree.ts";
 import { Thread } from "../thread.ts";
 import { hasSocketTable } from "./connection-owner.ts";

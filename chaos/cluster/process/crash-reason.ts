@@ -2,7 +2,7 @@
  * Reads the end of the log file of a member that ended by itself.
  */
 import { closeSync, existsSync, fstatSync, openSync, readSync } from "node:fs";
-import { crashReasonIn, shortened } from "../../../scenarios/drive/logs/crash-log.ts";
+import { crashReasonIn, shortened } from "../../../scenarios/run/logs/crash-log.ts";
 
 /** More than the stack traces of 100 goroutines. */
 const tailBytes = 256 * 1024;

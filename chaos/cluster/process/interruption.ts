@@ -1,7 +1,7 @@
 /*
  * Ends a command that has started members.
  */
-import { onSignals } from "../../../reports/signals.ts";
+import { onSignals } from "../../../reports/host/signals.ts";
 
 /** 128 + SIGINT, as shells report it. */
 const interruptedExitCode = 130;

@@ -8,7 +8,7 @@ import { randomUUID } from "node:crypto";
 import { existsSync, openSync, readdirSync, readFileSync, readlinkSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { unlessFailsWith } from "../../../reports/paths.ts";
+import { unlessFailsWith } from "../../../reports/host/paths.ts";
 
 interface ProcessEntry {
   readonly pid: number;

@@ -5,7 +5,7 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { closeSync, openSync } from "node:fs";
 import { dirname, resolve } from "node:path";
-import { type ExitStatus, isCrashSignal, isSignal, statusOfCommand } from "../../../scenarios/drive/exit.ts";
+import { type ExitStatus, isCrashSignal, isSignal, statusOfCommand } from "../../../scenarios/run/exit.ts";
 import { type ProcessTree, sendSignal } from "./process-tree.ts";
 
 /** A program with its arguments and its surroundings. */

@@ -8,7 +8,7 @@ import { rmSync } from "node:fs";
 import { setTimeout as delay } from "node:timers/promises";
 import { assert } from "../../../core/index.ts";
 import { shellWord } from "../../../core/text.ts";
-import { isOrderly, statusText } from "../../../scenarios/drive/exit.ts";
+import { isOrderly, statusText } from "../../../scenarios/run/exit.ts";
 import { ExitGuard } from "./exit-guard.ts";
 import { type ProcessIdentity, ProcessTree } from "./process-tree.ts";
 import { type CommandEnd, type CommandStart, RunningCommand, statusOf } from "./running-command.ts";

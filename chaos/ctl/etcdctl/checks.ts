@@ -6,8 +6,8 @@
 
 import { randomBytes } from "node:crypto";
 import { KV, Maintenance } from "../../../core/wire/gen/etcdserverpb/rpc_pb.ts";
-import { Progress } from "../../../reports/cli/command.ts";
-import { onFirstSignal } from "../../../reports/signals.ts";
+import { Progress } from "../../../reports/host/command.ts";
+import { onFirstSignal } from "../../../reports/host/signals.ts";
 import { CtlError, ctlExit } from "../failure.ts";
 import { bytesOf } from "../raw-text.ts";
 import type { CtlCommand } from "./command.ts";

@@ -328,7 +328,7 @@ export function addSnapshotVerb(program: CtlCommand): void {
     });
 }
 
-const outputModule = () => import("../../../reports/files/output.ts");
+const outputModule = () => import("../../../reports/host/output.ts");
 
 /** The file appears after the complete snapshot was checked and synced. An earlier file of that name stays until then. */
 async function save(session: Session, path: string): Promise<string> {

@@ -9,7 +9,7 @@ import type { ServiceError } from "@grpc/grpc-js";
 import { Lease } from "../../../core/wire/gen/etcdserverpb/rpc_pb.ts";
 import { Election, LeaderResponseSchema } from "../../../core/wire/gen/v3electionpb/election_pb.ts";
 import { Lock } from "../../../core/wire/gen/v3lockpb/lock_pb.ts";
-import { onFirstSignal } from "../../../reports/signals.ts";
+import { onFirstSignal } from "../../../reports/host/signals.ts";
 import { badArguments, CtlError, failureOf } from "../failure.ts";
 import { bytesOf, plain } from "../raw-text.ts";
 import type { CtlCommand } from "./command.ts";

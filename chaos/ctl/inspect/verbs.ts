@@ -4,8 +4,8 @@
 
 import { existsSync } from "node:fs";
 import type { Command } from "commander";
-import { wholeNumber } from "../../../reports/cli/command.ts";
-import { replaceTextFile, requireOutputFile } from "../../../reports/files/output.ts";
+import { wholeNumber } from "../../../reports/host/command.ts";
+import { replaceTextFile, requireOutputFile } from "../../../reports/host/output.ts";
 import { type DecodeFlags, decodeOption, loadDecoder } from "../kubernetes/option.ts";
 import { bytesOf } from "../raw-text.ts";
 import { SnapshotError } from "../snapshot-file.ts";

@@ -6,7 +6,7 @@
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { messageOf } from "../../../core/text.ts";
-import { UsageError } from "../../../reports/exit-code.ts";
+import { UsageError } from "../../../reports/host/exit-code.ts";
 import { closeEnvironment, openAt } from "../../member/backend/lmdb-environment.ts";
 import { identityPathOf } from "../../member/bootstrap/identity.ts";
 import { replaceFile } from "../../member/disk/replace-file.ts";

@@ -5,7 +5,7 @@
 
 import { type Command, Option } from "commander";
 import { messageOf } from "../../../core/text.ts";
-import { newCommand } from "../../../reports/cli/command.ts";
+import { newCommand } from "../../../reports/host/command.ts";
 import { withoutNeedlessBrackets } from "../../client/endpoints.ts";
 import { readCertificateFile } from "../../client/text-file.ts";
 import { listOf } from "../../member/flags/urls.ts";

@@ -3,7 +3,7 @@
  */
 import { parseArgs } from "node:util";
 import { type Command, CommanderError } from "commander";
-import { newCommand } from "../../../reports/cli/command.ts";
+import { newCommand } from "../../../reports/host/command.ts";
 import { keyEquivalent, shellLine } from "../../member/v2/equivalents.ts";
 import { KeyError } from "../../member/v2/errors.ts";
 import { keyRequestOf } from "../../member/v2/key-request.ts";

@@ -3,7 +3,7 @@
  * and the hints translate it.
  */
 import { type Command, Option } from "commander";
-import { wholeNumber } from "../../../reports/cli/command.ts";
+import { wholeNumber } from "../../../reports/host/command.ts";
 
 export interface KeyFlags {
   readonly ttl?: number;

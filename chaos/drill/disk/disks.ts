@@ -5,7 +5,7 @@
  */
 import type { Random } from "../../../core/index.ts";
 import type { DiskUse } from "../../../scenarios/disk/disk-use.ts";
-import type { Pause } from "../../../scenarios/drive/process-exit.ts";
+import type { Pause } from "../../../scenarios/run/process-exit.ts";
 
 export interface Disks {
   /** Prepares the member's disk and returns the path of its data directory. Called once, before all other methods. */

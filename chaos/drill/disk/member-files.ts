@@ -16,7 +16,7 @@ import {
   writeSync,
 } from "node:fs";
 import { join } from "node:path";
-import type { DataFile, DataFiles } from "../../../scenarios/drive/disk-damage.ts";
+import type { DataFile, DataFiles } from "../../../scenarios/run/faults/disk-damage.ts";
 
 export function copyFiles({ from, to }: { readonly from: string; readonly to: string }): void {
   cpSync(from, to, { recursive: true, verbatimSymlinks: true });

@@ -6,7 +6,7 @@ import { existsSync, readdirSync, rmSync, statSync } from "node:fs";
 import { join } from "node:path";
 import type { Random } from "../../../core/index.ts";
 import type { DiskUse } from "../../../scenarios/disk/disk-use.ts";
-import { noSpaceLine } from "../../../scenarios/drive/logs/crash-log.ts";
+import { noSpaceLine } from "../../../scenarios/run/logs/crash-log.ts";
 import { unlessGone } from "../../cluster/process/process-tree.ts";
 import { readDurableRecord } from "../../member/disk/durable-record.ts";
 import { durableRecordOf, effectFileOf } from "../../member/disk/fault-points.ts";

@@ -8,7 +8,7 @@
  * Backend: no committed data can be lost. LMDB syncs each commit before it returns, and writes only to pages that no
  * reader uses. A commit in progress loses the pages that it added.
  *
- * The simulated disk may lose more (`test/contract`). Reordered writes, and disks that report a sync that did
+ * The simulated disk may lose more (`test/chaos/member/contract`). Reordered writes, and disks that report a sync that did
  * not happen, are not simulated.
  */
 import { existsSync, readdirSync, readFileSync, rmSync, statSync, truncateSync, writeFileSync } from "node:fs";

@@ -6,14 +6,14 @@ import { createHash } from "node:crypto";
 import { writeFile } from "node:fs/promises";
 import type { Random } from "../../../core/index.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
-import { restoreWordsOf } from "../../../scenarios/server/etcd/exercise/backups.ts";
-import { ExerciseRun } from "../../../scenarios/server/etcd/exercise/exercise-run.ts";
-import type { ExercisedCluster } from "../../../scenarios/server/etcd/exercise/story/exercised-cluster.ts";
+import { restoreWordsOf } from "../../../scenarios/targets/etcd/exercise/backups.ts";
+import { ExerciseRun } from "../../../scenarios/targets/etcd/exercise/exercise-run.ts";
+import type { ExercisedCluster } from "../../../scenarios/targets/etcd/exercise/story/exercised-cluster.ts";
 import { freePorts } from "../../cluster/link/free-ports.ts";
 import { runProgram } from "../../cluster/process/run-program.ts";
 import { basicEnvironment, faultlineCommand } from "../../cluster/programs.ts";
 import { workOf } from "../load/promises.ts";
-import type { OpenTarget, Target } from "../targets/target.ts";
+import type { OpenTarget, Target } from "../target.ts";
 import { linkTo } from "./member-link.ts";
 
 type Processes = NonNullable<OpenTarget["processes"]>;

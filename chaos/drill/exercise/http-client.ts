@@ -10,7 +10,7 @@ import { createConnection, type Socket } from "node:net";
 import { Duplex, type Readable } from "node:stream";
 import { FrameReader } from "../../../core/wire/http2/frame-reader.ts";
 import { flagBits, frameTypes } from "../../../core/wire/http2/frames.ts";
-import type { HttpRequest, Piece } from "../../../scenarios/server/etcd/exercise/story/exercised-cluster.ts";
+import type { HttpRequest, Piece } from "../../../scenarios/targets/etcd/exercise/story/exercised-cluster.ts";
 import type { Certificates } from "../../cluster/certificates.ts";
 
 type Request = HttpRequest & { readonly signal: AbortSignal };

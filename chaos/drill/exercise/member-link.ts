@@ -2,8 +2,8 @@
  * The connections of the exercises to a real member: a gRPC library and Node's HTTP clients.
  */
 
-import type { Source } from "../../../scenarios/drive/work.ts";
-import type { GrpcRequest, MemberLink } from "../../../scenarios/server/etcd/exercise/story/exercised-cluster.ts";
+import type { Source } from "../../../scenarios/run/work.ts";
+import type { GrpcRequest, MemberLink } from "../../../scenarios/targets/etcd/exercise/story/exercised-cluster.ts";
 import { EtcdClient } from "../../client/client.ts";
 import { AdminClient } from "../../cluster/admin-client.ts";
 import type { Certificates } from "../../cluster/certificates.ts";

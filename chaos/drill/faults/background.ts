@@ -1,7 +1,7 @@
 /*
  * Runs work beside the faults of the plan, and keeps its first error for the drill.
  */
-import type { Work } from "../../../scenarios/drive/work.ts";
+import type { Work } from "../../../scenarios/run/work.ts";
 import { promiseOf } from "../load/promises.ts";
 
 export class Background {

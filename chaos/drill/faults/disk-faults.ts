@@ -3,8 +3,8 @@
  */
 import { existsSync, readdirSync } from "node:fs";
 import { join } from "node:path";
-import { type FaultResult, skipped } from "../../../scenarios/drive/fault-effect.ts";
-import { logDirectory, type MemberDisks } from "../../../scenarios/server/etcd/lost-disks.ts";
+import { type FaultResult, skipped } from "../../../scenarios/run/faults/fault-effect.ts";
+import { logDirectory, type MemberDisks } from "../../../scenarios/targets/etcd/lost-disks.ts";
 import { backendsOf, type flipStoredValue } from "../disk/backend-file.ts";
 import { dataFileOf } from "../disk/member-files.ts";
 import { workOf } from "../load/promises.ts";

@@ -6,9 +6,9 @@
 import { once } from "node:events";
 import { setTimeout as pause } from "node:timers/promises";
 import { messageOf } from "../../../core/text.ts";
-import { type FaultResult, skipped } from "../../../scenarios/drive/fault-effect.ts";
-import { hasFailpointPanic } from "../../../scenarios/drive/process-exit.ts";
-import type { FaultOf } from "../../../scenarios/plan/faults.ts";
+import type { FaultOf } from "../../../scenarios/plan/faults/faults.ts";
+import { type FaultResult, skipped } from "../../../scenarios/run/faults/fault-effect.ts";
+import { hasFailpointPanic } from "../../../scenarios/run/process-exit.ts";
 import { hasWaited } from "../load/timers.ts";
 import type { FaultContext } from "./fault-context.ts";
 

@@ -1,9 +1,10 @@
 /*
  * The parts of a drill that its faults need. Only for members that the drill has started.
  */
-import type { FaultResult } from "../../../scenarios/drive/fault-effect.ts";
-import type { Fault } from "../../../scenarios/plan/faults.ts";
-import type { RequestMoment } from "../../../scenarios/plan/moments.ts";
+
+import type { Fault } from "../../../scenarios/plan/faults/faults.ts";
+import type { RequestMoment } from "../../../scenarios/plan/faults/moments.ts";
+import type { FaultResult } from "../../../scenarios/run/faults/fault-effect.ts";
 import type { Cluster } from "../members/cluster.ts";
 import type { MemberProcesses } from "../members/member-processes.ts";
 import type { Background } from "./background.ts";

@@ -6,12 +6,12 @@
  * A restore beside another fault gets no such help, and its failures are unknown (unpromised.ts).
  */
 import { setTimeout as pause } from "node:timers/promises";
-import type { End } from "../../../scenarios/drive/process-ends.ts";
-import { faultPeriodsOf } from "../../../scenarios/findings/fault-periods.ts";
-import type { Untested } from "../../../scenarios/findings/untested.ts";
 import type { FaultEvent, HistoryEvent } from "../../../scenarios/history/history.ts";
-import { harmOfFault, isRepairName } from "../../../scenarios/plan/faults.ts";
-import type { MemberDisks } from "../../../scenarios/server/etcd/lost-disks.ts";
+import { harmOfFault, isRepairName } from "../../../scenarios/plan/faults/faults.ts";
+import type { End } from "../../../scenarios/run/process-ends.ts";
+import type { MemberDisks } from "../../../scenarios/targets/etcd/lost-disks.ts";
+import { faultPeriodsOf } from "../../../scenarios/verdict/fault-periods.ts";
+import type { Untested } from "../../../scenarios/verdict/untested.ts";
 import { workOf } from "../load/promises.ts";
 import type { FaultContext } from "./fault-context.ts";
 import { isStalePanic, stalePanicText } from "./unpromised.ts";

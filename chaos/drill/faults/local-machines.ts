@@ -4,13 +4,13 @@
 
 import { setTimeout as pause } from "node:timers/promises";
 import { ruleOf } from "../../../scenarios/disk/call-faults.ts";
-import { skipped } from "../../../scenarios/drive/fault-effect.ts";
-import { diskTraps, type Occasion } from "../../../scenarios/drive/interrupts.ts";
-import type { Machines } from "../../../scenarios/drive/machines.ts";
-import type { Interrupt } from "../../../scenarios/plan/faults.ts";
-import { isDiskMoment, isLogMoment } from "../../../scenarios/plan/moments.ts";
-import { LostDisks } from "../../../scenarios/server/etcd/lost-disks.ts";
-import type { EtcdOperator } from "../../../scenarios/server/etcd/operator.ts";
+import type { Interrupt } from "../../../scenarios/plan/faults/faults.ts";
+import { isDiskMoment, isLogMoment } from "../../../scenarios/plan/faults/moments.ts";
+import { skipped } from "../../../scenarios/run/faults/fault-effect.ts";
+import { diskTraps, type Occasion } from "../../../scenarios/run/faults/interrupts.ts";
+import type { Machines } from "../../../scenarios/run/faults/machines.ts";
+import { LostDisks } from "../../../scenarios/targets/etcd/lost-disks.ts";
+import type { EtcdOperator } from "../../../scenarios/targets/etcd/operator.ts";
 import { damageStoredRecord, flipStoredValue } from "../disk/backend-file.ts";
 import { workOf } from "../load/promises.ts";
 import { type Capabilities, whyNotPossible } from "../machine/abilities.ts";

@@ -3,8 +3,8 @@
  * the same messages. A moment is seen about a millisecond late, and later on a busy machine.
  */
 import { closeSync, type FSWatcher, fstatSync, openSync, readSync, watch } from "node:fs";
-import type { LogMoment } from "../../../scenarios/plan/moments.ts";
-import { momentFinder } from "../../../scenarios/server/etcd/member-log.ts";
+import type { LogMoment } from "../../../scenarios/plan/faults/moments.ts";
+import { momentFinder } from "../../../scenarios/targets/etcd/member-log.ts";
 
 /**
  * Calls `onMoment` for each such line that is appended to the log from now on.

@@ -3,10 +3,10 @@
  * and is never started again.
  */
 import { setTimeout as pause } from "node:timers/promises";
-import type { Cancel } from "../../../scenarios/drive/clients/member-client.ts";
-import { terminateWithinMs } from "../../../scenarios/drive/fault-effect.ts";
-import { EtcdOperator, type OperatedMember, type Release } from "../../../scenarios/server/etcd/operator.ts";
-import { joiningOf, type MemberChange } from "../../../scenarios/session/operator.ts";
+import type { Cancel } from "../../../scenarios/run/clients/member-client.ts";
+import { terminateWithinMs } from "../../../scenarios/run/faults/fault-effect.ts";
+import { joiningOf, type MemberChange } from "../../../scenarios/run/session/operator.ts";
+import { EtcdOperator, type OperatedMember, type Release } from "../../../scenarios/targets/etcd/operator.ts";
 import type { EtcdClient, Pending } from "../../client/client.ts";
 import { Transport } from "../../client/transport.ts";
 import { workOf } from "../load/promises.ts";

@@ -4,10 +4,10 @@
  */
 
 import type { CheckResult, Violation } from "../../../scenarios/check/verdict.ts";
-import { crashReasonIn } from "../../../scenarios/drive/logs/crash-log.ts";
 import type { HistoryEvent } from "../../../scenarios/history/history.ts";
-import { harmOfFault } from "../../../scenarios/plan/faults.ts";
+import { harmOfFault } from "../../../scenarios/plan/faults/faults.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
+import { crashReasonIn } from "../../../scenarios/run/logs/crash-log.ts";
 
 const reason = "etcd does not promise to survive an old copy of a disk";
 const remedy =

@@ -7,7 +7,7 @@
  * cut in both directions drops all packets.
  */
 import type { Random } from "../../../core/index.ts";
-import type { LinkParameters } from "../../../scenarios/plan/faults.ts";
+import type { LinkParameters } from "../../../scenarios/plan/faults/faults.ts";
 import { type Command, type LinkFaults, type MemberEndpoints, unsupportedParts } from "../../cluster/link/links.ts";
 import { ProxyLinks } from "../../cluster/link/proxy-links.ts";
 import type { Capabilities } from "../machine/abilities.ts";

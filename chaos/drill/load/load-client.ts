@@ -1,14 +1,14 @@
 /*
  * The client with which a drill puts load on a member that it started. Calls, keep-alives and watches use the lean client
- * of `scenarios/drive` on Node's sockets; the rare other streams use the gRPC library.
+ * of `scenarios/run` on Node's sockets; the rare other streams use the gRPC library.
  */
 import { readFileSync } from "node:fs";
 import { connect, type Socket } from "node:net";
 import { connect as connectSecurely } from "node:tls";
 import type { LeaseId } from "../../../core/index.ts";
-import type { ByteSocket, SocketListener } from "../../../scenarios/drive/clients/connection.ts";
-import { GrpcClient } from "../../../scenarios/drive/clients/grpc-client.ts";
-import type { Cancel } from "../../../scenarios/drive/clients/member-client.ts";
+import type { ByteSocket, SocketListener } from "../../../scenarios/run/clients/connection.ts";
+import { GrpcClient } from "../../../scenarios/run/clients/grpc-client.ts";
+import type { Cancel } from "../../../scenarios/run/clients/member-client.ts";
 import {
   type BytesResult,
   type CallFailure,

@@ -1,7 +1,7 @@
 /*
  * Converts between promises and the work of pure code.
  */
-import { start, type Work, waitFor } from "../../../scenarios/drive/work.ts";
+import { start, type Work, waitFor } from "../../../scenarios/run/work.ts";
 
 export const workOf = <Result>(begin: () => Promise<Result>): Work<Result> =>
   waitFor((done, fail) => void begin().then(done, fail));

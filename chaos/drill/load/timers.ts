@@ -2,8 +2,8 @@
  * Real time for the pure code that drives a plan or a program.
  */
 import { setTimeout as pause } from "node:timers/promises";
-import { isTimeUp } from "../../../scenarios/drive/time-up.ts";
 import type { Later } from "../../../scenarios/later.ts";
+import { isTimeUp } from "../../../scenarios/run/time-up.ts";
 
 /** Calls `work` this long after the command's time limit, unless `closing` aborts first. */
 export function afterTimeLimit(

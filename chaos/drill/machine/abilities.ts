@@ -2,10 +2,10 @@
  * What a machine and a target can do, as one answer for each ability. Each target finds its answers.
  */
 
-import { type Ability, abilities, abilityNames } from "../../../scenarios/plan/abilities.ts";
-import type { Fault } from "../../../scenarios/plan/faults.ts";
-import { faultNames, faultTable } from "../../../scenarios/plan/faults.ts";
-import { allAbilitiesOf } from "../../../scenarios/plan/interrupt-faults.ts";
+import { type Ability, abilities, abilityNames } from "../../../scenarios/plan/faults/abilities.ts";
+import type { Fault } from "../../../scenarios/plan/faults/faults.ts";
+import { faultNames, faultTable } from "../../../scenarios/plan/faults/faults.ts";
+import { allAbilitiesOf } from "../../../scenarios/plan/faults/interrupt-faults.ts";
 
 export type { Ability };
 export type NetworkKind = "proxy" | "netns";

@@ -6,7 +6,7 @@
 
 import { existsSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { jsonLogFlags } from "../../../scenarios/server/etcd/member-settings.ts";
+import { jsonLogFlags } from "../../../scenarios/targets/etcd/member-settings.ts";
 import type { MemberProgram } from "../../cluster/member-program.ts";
 import { type ProgramResult, type RunOptions, runProgram } from "../../cluster/process/run-program.ts";
 import type { Answer } from "./abilities.ts";

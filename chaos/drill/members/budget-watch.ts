@@ -7,12 +7,12 @@ import { lstat, readdir } from "node:fs/promises";
 import { totalmem } from "node:os";
 import { join, relative } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
-import { Budgets } from "../../../scenarios/budget/budgets.ts";
-import type { FileSizes } from "../../../scenarios/budget/excess.ts";
-import { type BudgetTerms, drillBudgets, largeBudgets } from "../../../scenarios/budget/limits.ts";
-import { bytesPerMb, type Meter } from "../../../scenarios/budget/meter.ts";
-import { proportionalMbOf, residentMbOf } from "../../../scenarios/budget/process-memory.ts";
 import { pageBytes } from "../../../scenarios/disk/pages.ts";
+import { type BudgetTerms, drillBudgets, largeBudgets } from "../../../scenarios/plan/budget-limits.ts";
+import { Budgets } from "../../../scenarios/run/budget/budgets.ts";
+import type { FileSizes } from "../../../scenarios/run/budget/excess.ts";
+import { bytesPerMb, type Meter } from "../../../scenarios/run/budget/meter.ts";
+import { proportionalMbOf, residentMbOf } from "../../../scenarios/run/budget/process-memory.ts";
 import { readProc } from "../../cluster/process/process-tree.ts";
 import { unlessMissing } from "./growing-files.ts";
 

@@ -5,7 +5,7 @@
 import type { Stats } from "node:fs";
 import { type FileHandle, open, readdir, stat } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
-import { matcherOf } from "../../../scenarios/drive/log-files.ts";
+import { matcherOf } from "../../../scenarios/run/logs/log-files.ts";
 
 /** The new bytes of one file. */
 export interface Growth {

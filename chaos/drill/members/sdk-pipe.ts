@@ -6,9 +6,9 @@ import { execFileSync } from "node:child_process";
 import { closeSync, constants, openSync, readSync } from "node:fs";
 import { join } from "node:path";
 import { StringDecoder } from "node:string_decoder";
-import { unlessFailsWith } from "../../../reports/paths.ts";
-import { LineStreams } from "../../../scenarios/drive/line-streams.ts";
-import { sdkFileName } from "../../../scenarios/drive/sdk-output.ts";
+import { unlessFailsWith } from "../../../reports/host/paths.ts";
+import { LineStreams } from "../../../scenarios/run/logs/line-streams.ts";
+import { sdkFileName } from "../../../scenarios/run/logs/sdk-output.ts";
 
 /** The caller reads it often, because a writer waits while it is full, and closes it. */
 export class SdkPipe {

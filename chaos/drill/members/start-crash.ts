@@ -1,7 +1,7 @@
 /*
  * A bug of a store's server that ends a node before its cluster serves.
  */
-import type { End } from "../../../scenarios/drive/process-ends.ts";
+import type { End } from "../../../scenarios/run/process-ends.ts";
 import { ClusterError } from "../../cluster/cluster-error.ts";
 
 /** Unlike other failures of a start, it makes its run violated. */

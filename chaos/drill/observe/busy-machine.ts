@@ -6,7 +6,7 @@
 import { defaultCheckOptions } from "../../../scenarios/check/context.ts";
 import type { CheckResult, Violation } from "../../../scenarios/check/verdict.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
-import { stepBoundMs } from "../../../scenarios/session/final.ts";
+import { stepBoundMs } from "../../../scenarios/run/session/final.ts";
 import type { LostSample } from "./lost-time.ts";
 import { responseSilenceMs } from "./responses.ts";
 

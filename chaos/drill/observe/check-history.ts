@@ -4,9 +4,9 @@
  */
 import type { checkRun } from "../../../scenarios/check/check-run.ts";
 import { type CheckResult, unknownResult } from "../../../scenarios/check/verdict.ts";
-import { isTimeUp } from "../../../scenarios/drive/time-up.ts";
 import type { HistoryEvent } from "../../../scenarios/history/history.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
+import { isTimeUp } from "../../../scenarios/run/time-up.ts";
 import { callWithHistory } from "./history-thread.ts";
 
 /** The time for the check of a run that the time limit has ended. */

@@ -5,7 +5,7 @@
 
 import type { CheckResult } from "../../../scenarios/check/verdict.ts";
 import { findsHangs } from "../../../scenarios/check/verdict.ts";
-import type { Ability } from "../../../scenarios/plan/abilities.ts";
+import type { Ability } from "../../../scenarios/plan/faults/abilities.ts";
 
 /** With these, the plan itself can make a write fail for lack of space. */
 const fillingAbilities: readonly Ability[] = ["fullDisk", "fileCalls"];

@@ -1,17 +1,17 @@
 /*
- * Connects scenarios/impact/ to the cluster of a drill.
+ * Connects scenarios/run/impact/ to the cluster of a drill.
  */
 
 import type { CheckResult } from "../../../scenarios/check/verdict.ts";
-import type { Run } from "../../../scenarios/drive/run.ts";
-import type { Server } from "../../../scenarios/drive/server.ts";
-import { start, type Work } from "../../../scenarios/drive/work.ts";
-import { type Attempt, attemptsIn, lengthMsOf } from "../../../scenarios/impact/attempts.ts";
-import { checkFailoverLimit, type FailoverLimit, type Period } from "../../../scenarios/impact/failover-limit.ts";
-import { measureFaults, type ObservedFault, type ObservedOutage } from "../../../scenarios/impact/impacts.ts";
-import { Probes, type ProbeWorld } from "../../../scenarios/impact/probes.ts";
-import type { Fault } from "../../../scenarios/plan/faults.ts";
-import type { RunResult } from "../../../scenarios/run.ts";
+import type { Fault } from "../../../scenarios/plan/faults/faults.ts";
+import { type Attempt, attemptsIn, lengthMsOf } from "../../../scenarios/run/impact/attempts.ts";
+import { checkFailoverLimit, type FailoverLimit, type Period } from "../../../scenarios/run/impact/failover-limit.ts";
+import { measureFaults, type ObservedFault, type ObservedOutage } from "../../../scenarios/run/impact/impacts.ts";
+import { Probes, type ProbeWorld } from "../../../scenarios/run/impact/probes.ts";
+import type { Run } from "../../../scenarios/run/run.ts";
+import type { Server } from "../../../scenarios/run/server.ts";
+import { start, type Work } from "../../../scenarios/run/work.ts";
+import type { RunResult } from "../../../scenarios/verdict/run-result.ts";
 import { workOf } from "../load/promises.ts";
 import type { Cluster } from "../members/cluster.ts";
 

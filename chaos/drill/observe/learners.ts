@@ -3,7 +3,7 @@
  */
 import { setTimeout as pause } from "node:timers/promises";
 import { type CheckResult, resultOf, type Violation } from "../../../scenarios/check/verdict.ts";
-import { stepBoundMs } from "../../../scenarios/session/final.ts";
+import { stepBoundMs } from "../../../scenarios/run/session/final.ts";
 import type { Cluster } from "../members/cluster.ts";
 
 /** As for a final read. */

@@ -4,11 +4,11 @@
  */
 
 import { readFileSync, statSync } from "node:fs";
-import { noSpaceLine } from "../../../scenarios/drive/logs/crash-log.ts";
-import type { NodeLogs } from "../../../scenarios/drive/logs/node-logs.ts";
 import type { Belief } from "../../../scenarios/history/trace.ts";
 import type { Later } from "../../../scenarios/later.ts";
-import { alarmIn, rolesIn } from "../../../scenarios/server/etcd/member-log.ts";
+import { noSpaceLine } from "../../../scenarios/run/logs/crash-log.ts";
+import type { NodeLogs } from "../../../scenarios/run/logs/node-logs.ts";
+import { alarmIn, rolesIn } from "../../../scenarios/targets/etcd/member-log.ts";
 import { tailOf } from "../../cluster/process/crash-reason.ts";
 
 const installedSnapshot = /"msg":"applied snapshot"/g;

@@ -1,9 +1,9 @@
 /*
  * Removes the secrets from what a drill has recorded.
  */
-import { masked } from "../../../reports/secrets.ts";
+import { masked } from "../../../reports/host/secrets.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
-import type { RunResult } from "../../../scenarios/run.ts";
+import type { RunResult } from "../../../scenarios/verdict/run-result.ts";
 
 /** Returns a part of a run of this plan without secrets. */
 export const maskedFor = <Part>({ members }: Plan, part: Part): Part =>

@@ -4,7 +4,7 @@
  */
 
 import { explainedSummaryOf, RunDirectory } from "../../../reports/files/run-directory.ts";
-import type { RunResult } from "../../../scenarios/run.ts";
+import type { RunResult } from "../../../scenarios/verdict/run-result.ts";
 import { serveWithHistory } from "../observe/history-thread.ts";
 import { maskedFor } from "./masked-run.ts";
 

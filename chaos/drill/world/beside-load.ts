@@ -3,14 +3,14 @@
  * unfinished responses, which need the running cluster.
  */
 import type { CheckResult } from "../../../scenarios/check/verdict.ts";
-import type { BesideLoad } from "../../../scenarios/drive/server.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
+import type { BesideLoad } from "../../../scenarios/run/server.ts";
 import { beginExercises } from "../exercise/drill-exercises.ts";
 import { Contenders } from "../load/contenders.ts";
 import { workOf } from "../load/promises.ts";
 import { checkLearners } from "../observe/learners.ts";
 import { checkResponses, responseSilenceMs } from "../observe/responses.ts";
-import type { OpenTarget } from "../targets/target.ts";
+import type { OpenTarget } from "../target.ts";
 
 type Options = Parameters<typeof beginExercises>[2] & {
   /** The newest revision that a client has seen. */

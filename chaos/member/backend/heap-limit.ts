@@ -5,7 +5,7 @@
  */
 import { constants, PerformanceObserver } from "node:perf_hooks";
 import { getHeapStatistics, type HeapInfo } from "node:v8";
-import { heapLimitBytes } from "../../../reports/heap-size.ts";
+import { heapLimitBytes } from "../../../reports/host/heap-size.ts";
 
 const mib = 1024 * 1024;
 /** A key of 35 bytes with a value of 10 bytes takes 185 bytes of heap and 100 bytes of the backend. */

@@ -3,7 +3,7 @@
  * after many futile garbage collections, and name no remedy.
  */
 import { type BackendReader, type KeyCensus, keyCensus } from "../../../core/index.ts";
-import { heapLimitBytes } from "../../../reports/heap-size.ts";
+import { heapLimitBytes } from "../../../reports/host/heap-size.ts";
 import { freeBelow } from "./heap-limit.ts";
 
 const mib = 1024 * 1024;

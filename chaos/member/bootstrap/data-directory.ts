@@ -28,7 +28,7 @@ import {
   refusalOfStart,
 } from "../../../core/index.ts";
 import { messageOf } from "../../../core/text.ts";
-import { syncPathTo } from "../../../reports/paths.ts";
+import { syncPathTo } from "../../../reports/host/paths.ts";
 import { type LmdbBackend, openBackend } from "../backend.ts";
 import { DiskReserve } from "../disk/disk-reserve.ts";
 import { endOfLog } from "../disk/durable-record.ts";

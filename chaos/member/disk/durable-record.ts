@@ -9,7 +9,7 @@
  * the new line.
  */
 import { closeSync, constants, openSync, readFileSync, writeSync } from "node:fs";
-import { unlessFailsWith } from "../../../reports/paths.ts";
+import { unlessFailsWith } from "../../../reports/host/paths.ts";
 import { contentEnd } from "./content-end.ts";
 
 /** The log is durable up to here. An empty segment name: nothing is durable. */

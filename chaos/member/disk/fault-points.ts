@@ -14,7 +14,7 @@
  * file with the suffix ".failed" or ".delayed" whenever a point acts, so that the drill learns its effect and its time.
  */
 import { readFileSync, renameSync, writeFileSync } from "node:fs";
-import { unlessFailsWith } from "../../../reports/paths.ts";
+import { unlessFailsWith } from "../../../reports/host/paths.ts";
 
 export const faultPointsVariable = "FAULTLINE_FAULT_POINTS";
 

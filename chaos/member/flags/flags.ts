@@ -4,7 +4,7 @@
  * operators and scripts match them.
  */
 import { checkMemberConfig, defaultMemberConfig, type MemberConfig } from "../../../core/index.ts";
-import { heapLimitBytes } from "../../../reports/heap-size.ts";
+import { heapLimitBytes } from "../../../reports/host/heap-size.ts";
 import type { LogFormat, LogLevel } from "../log/log.ts";
 import type { LogRotation } from "../log/log-rotation.ts";
 import { readConfigFile } from "./config-file.ts";

@@ -4,7 +4,7 @@
  * almost nothing.
  */
 import { readFileSync } from "node:fs";
-import { nativeLibraryProblem } from "../../../reports/native-library.ts";
+import { nativeLibraryProblem } from "../../../reports/host/native-library.ts";
 
 /** Descriptors for the log, the backend, other members and probes. etcd reserves the same number. */
 export const reservedDescriptors = 150;

@@ -36,7 +36,7 @@ export function leaderApplied(state: RaftState, leadership: Leadership): void {
  *
  * The rule only delays commits. A leader that inherits k still needs an entry of its own term on a quorum. A leader
  * that the change removes leaves the later entries to its successor.
- * Tests: configuration-limits-commit.txt, test/sim/raft/plans/entry-after-lost-change.json.
+ * Tests: configuration-limits-commit.txt, test/sim/scopes/raft/plans/entry-after-lost-change.json.
  */
 export function maybeCommit(state: RaftState, leadership: Leadership): void {
   const log = state.log;

@@ -18,7 +18,7 @@
  * committed entry that any voter still holds. A member of an earlier release registers a member in doubt like any
  * other, but has no doubts itself.
  * Tests: copy-waits-for-holder.txt, all-disks-copied.txt, distrusted-disk.txt,
- * test/sim/raft/plans/doubt-needs-a-late-voter.json.
+ * test/sim/scopes/raft/plans/doubt-needs-a-late-voter.json.
  */
 import type { RaftView } from "../ready.ts";
 import type { Doubt, MemberState, RecoveryStart, RecoveryState } from "./recovery-state.ts";

@@ -189,7 +189,7 @@ function recordChange(
  * 1. n2 leads and commits entry k, which demotes n3, with the acknowledgement of n3. n1 does not receive k.
  * 2. The disk of n2 is wiped. n3 answers that the voters are n1 and n2, so the registration at n1 is enough.
  * 3. n2 compares candidates only with the log of n1, and votes for n1. n1 leads without k.
- * Test: test/sim/raft/plans/vote-after-lost-change.json.
+ * Test: test/sim/scopes/raft/plans/vote-after-lost-change.json.
  */
 function containsChange(state: MemberState, procedure: RecoveryProcedure, log: LogEnd): boolean {
   if (procedure.change === undefined || isAtLeastAsUpToDate(log, procedure.change)) return true;
@@ -203,7 +203,7 @@ function containsChange(state: MemberState, procedure: RecoveryProcedure, log: L
  * 2. n3 wins term 3 with the vote of n1. n2 is cut off and stays in term 2.
  * 3. The disk of n3 is wiped. The voters are n2 and n3, so only n2 registers it, and reports term 2.
  * 4. n3 votes for n2 in term 3. Term 3 has had two leaders.
- * Test: test/sim/raft/plans/election-with-former-voter.json.
+ * Test: test/sim/scopes/raft/plans/election-with-former-voter.json.
  */
 export function handleHelloReply(state: MemberState, procedure: RecoveryProcedure, message: HelloReply): void {
   if (message.incarnation !== state.incarnation) return;

@@ -7,7 +7,7 @@
  * working leader, and a learner of its configuration may be a voter of the cluster. It reports no commit index to
  * candidates, which may have another, uncommitted entry with the same index and term, and would commit it.
  * Tests: the interaction files whose names contain `sole-voter`, and
- * test/sim/raft/plans/commit-of-another-history.json.
+ * test/sim/scopes/raft/plans/commit-of-another-history.json.
  */
 
 import { reached } from "../../coverage/reached.ts";

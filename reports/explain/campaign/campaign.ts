@@ -3,9 +3,9 @@
  */
 
 import { failsAsExpected } from "../../../scenarios/check/expected-violation.ts";
-import { type Judgement, judge, type Work } from "../../../scenarios/findings/judgement.ts";
-import { type Counts, sumCounts } from "../../../scenarios/findings/tally.ts";
-import { amountText, countText } from "../../html.ts";
+import { type Judgement, judge, type Work } from "../../../scenarios/verdict/judgement.ts";
+import { type Counts, sumCounts } from "../../../scenarios/verdict/tally.ts";
+import { amountText, countText } from "../../host/html.ts";
 import { type OfScenario, shownCheckName, shownChecksOf } from "../check-names.ts";
 import { countOfDoubts } from "../doubt-text.ts";
 import { type ExplainedSummary, explanationOf } from "../explanation.ts";

@@ -3,10 +3,10 @@
  * the simplest traits that fit. The groups change no verdict, and each cause needs its own excuse.
  */
 import { entryOf } from "../../../scenarios/check/triggers.ts";
-import { shrunkCauseOf, toldCausesOf } from "../../../scenarios/findings/causes.ts";
-import { countOf, isCoreOf, type Traits, traitsOfText } from "../../../scenarios/findings/traits.ts";
 import { compareText } from "../../../scenarios/history/operations.ts";
-import type { RunCause, RunSummary } from "../../../scenarios/run.ts";
+import type { RunCause, RunSummary } from "../../../scenarios/verdict/run-result.ts";
+import { shrunkCauseOf, toldCausesOf } from "../../../scenarios/verdict/signature/causes.ts";
+import { countOf, isCoreOf, type Traits, traitsOfText } from "../../../scenarios/verdict/signature/traits.ts";
 
 type Run = Pick<RunSummary, "seed" | "causes" | "shrinking">;
 type TraitsOf = (cause: RunCause) => Traits;

@@ -4,19 +4,19 @@
 
 import { passes } from "../../../scenarios/check/expected-violation.ts";
 import { severityOf } from "../../../scenarios/check/triggers.ts";
+import { procedureEvent } from "../../../scenarios/history/procedure.ts";
+import { ranCommands, simulatesOwnCore } from "../../../scenarios/history/tested.ts";
+import { commandsCheck } from "../../../scenarios/targets/folder/run/command-check.ts";
+import { countsAsFault } from "../../../scenarios/verdict/fault-tally.ts";
+import type { RunCause, RunSummary } from "../../../scenarios/verdict/run-result.ts";
 import {
   causeOf,
   harmsOf,
   shrunkCauseOf,
   toldCausesOf,
   withViolationFirst,
-} from "../../../scenarios/findings/causes.ts";
-import { countsAsFault } from "../../../scenarios/findings/fault-tally.ts";
-import { commandsCheck } from "../../../scenarios/folder/run/command-check.ts";
-import { procedureEvent } from "../../../scenarios/history/procedure.ts";
-import { ranCommands, simulatesOwnCore } from "../../../scenarios/history/tested.ts";
-import type { RunCause, RunSummary } from "../../../scenarios/run.ts";
-import { amountText, countText } from "../../html.ts";
+} from "../../../scenarios/verdict/signature/causes.ts";
+import { amountText, countText } from "../../host/html.ts";
 import { type ExplainedSummary, firstViolationOf } from "../explanation.ts";
 import { groupsOfCauses } from "./cause-groups.ts";
 import { originsOfSideEffects } from "./side-effects.ts";

@@ -5,7 +5,7 @@
 
 import { createHash } from "node:crypto";
 import { toolVersion } from "../../../scenarios/version.ts";
-import { codeBlock, markdownText } from "../../markdown.ts";
+import { codeBlock, markdownText } from "../../host/markdown.ts";
 import { linesOfAccount } from "../account-text.ts";
 import { linesOfDoubts } from "../doubt-text.ts";
 import { linesOfRecord } from "../drill-record.ts";

@@ -2,8 +2,8 @@
  * What the runs of a campaign covered: their scopes, and the coverage points of core. The figures of shards add up.
  */
 import { counted } from "../../../core/text.ts";
-import { sumOfStates, type TriedPoints } from "../../../scenarios/findings/account.ts";
-import { amountText, countText, durationText } from "../../html.ts";
+import { sumOfStates, type TriedPoints } from "../../../scenarios/verdict/account.ts";
+import { amountText, countText, durationText } from "../../host/html.ts";
 import { details, type Line, row } from "../screen.ts";
 
 export interface Coverage {

@@ -1,8 +1,8 @@
 /*
  * One entry of a campaign in a terminal: its example in full, and one line for its other runs.
  */
-import type { RunCause } from "../../../scenarios/run.ts";
-import { amountText } from "../../html.ts";
+import type { RunCause } from "../../../scenarios/verdict/run-result.ts";
+import { amountText } from "../../host/html.ts";
 import { linesOfFinding, linesOfHarms } from "../failure-text.ts";
 import { details, type Line, row } from "../screen.ts";
 import { areAtPoints, type Cause, isOfCore, runsText, seedsText } from "./causes.ts";

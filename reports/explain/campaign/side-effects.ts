@@ -3,11 +3,11 @@
  * traits have nothing in common. A campaign still shows the link, because both occur in the same runs.
  */
 
-import { storeChecks } from "../../../scenarios/findings/store-findings.ts";
 import { compareText } from "../../../scenarios/history/operations.ts";
 import { lossChecks } from "../../../scenarios/plan/checks.ts";
-import type { RunCause } from "../../../scenarios/run.ts";
-import { conditions } from "../../../scenarios/workload/conditions/conditions.ts";
+import type { RunCause } from "../../../scenarios/verdict/run-result.ts";
+import { storeChecks } from "../../../scenarios/verdict/signature/store-findings.ts";
+import { conditions } from "../../../scenarios/workloads/conditions/conditions.ts";
 
 /** The new failures of a campaign that have similar traits. */
 export interface Group {

@@ -5,11 +5,11 @@
 
 import { failsAsExpected, passes } from "../../../scenarios/check/expected-violation.ts";
 import { testedNamesOf } from "../../../scenarios/check/verdict.ts";
-import type { CountedRuns } from "../../../scenarios/findings/judgement.ts";
-import { type TalliedRun, tallyOfRun } from "../../../scenarios/findings/run-tally.ts";
-import { type Counts, countsOf, emptyTally, sumCounts, sumTallies } from "../../../scenarios/findings/tally.ts";
-import { sumUntested } from "../../../scenarios/findings/untested.ts";
-import type { RunSummary } from "../../../scenarios/run.ts";
+import type { CountedRuns } from "../../../scenarios/verdict/judgement.ts";
+import type { RunSummary } from "../../../scenarios/verdict/run-result.ts";
+import { type TalliedRun, tallyOfRun } from "../../../scenarios/verdict/run-tally.ts";
+import { type Counts, countsOf, emptyTally, sumCounts, sumTallies } from "../../../scenarios/verdict/tally.ts";
+import { sumUntested } from "../../../scenarios/verdict/untested.ts";
 import { heldChecksOf } from "../held-text.ts";
 
 /** Passed runs that all shards of a campaign list together. Failed runs are always listed. */

@@ -4,11 +4,8 @@
  * cause can name.
  */
 
-import { crashesIn, crashTextOf, jointCrashMs } from "../../../scenarios/findings/crashes.ts";
-import { faultPeriodsOf } from "../../../scenarios/findings/fault-periods.ts";
-import { isSleepOf } from "../../../scenarios/findings/shrink/made-plan.ts";
 import type { FaultEvent, HistoryEvent } from "../../../scenarios/history/history.ts";
-import { faultText } from "../../../scenarios/plan/fault-text.ts";
+import { faultText } from "../../../scenarios/plan/faults/fault-text.ts";
 import {
   type Fault,
   type FaultName,
@@ -17,8 +14,11 @@ import {
   isFaultName,
   isRepairName,
   type PlannedFault,
-} from "../../../scenarios/plan/faults.ts";
-import type { StoryStep } from "../../../scenarios/run.ts";
+} from "../../../scenarios/plan/faults/faults.ts";
+import { isSleepOf } from "../../../scenarios/search/shrink/made-plan.ts";
+import { faultPeriodsOf } from "../../../scenarios/verdict/fault-periods.ts";
+import type { StoryStep } from "../../../scenarios/verdict/run-result.ts";
+import { crashesIn, crashTextOf, jointCrashMs } from "../../../scenarios/verdict/signature/crashes.ts";
 import { idleFaultsOf, replacedAtOnce } from "./idle-faults.ts";
 import { titlesIn } from "./node-titles.ts";
 

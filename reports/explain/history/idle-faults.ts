@@ -1,9 +1,10 @@
 /*
  * The fault events that the steps and the diagram leave out.
  */
-import { ActiveFaults } from "../../../scenarios/findings/fault-periods.ts";
+
 import type { FaultEvent, HistoryEvent } from "../../../scenarios/history/history.ts";
-import { isRepairName } from "../../../scenarios/plan/faults.ts";
+import { isRepairName } from "../../../scenarios/plan/faults/faults.ts";
+import { ActiveFaults } from "../../../scenarios/verdict/fault-periods.ts";
 import type { ShownEvent } from "./shown-history.ts";
 
 /**

@@ -4,12 +4,12 @@
  */
 
 import type { Violation } from "../../../scenarios/check/verdict.ts";
-import { isAssertionLine } from "../../../scenarios/drive/assertions.ts";
+import { isOfNetwork, reportsError } from "../../../scenarios/history/logs/end-reason.ts";
+import { identityOf } from "../../../scenarios/history/logs/identity.ts";
+import { hasFields, isStackLine, logLineOf } from "../../../scenarios/history/logs/lines.ts";
 import type { TraceEvent } from "../../../scenarios/history/trace.ts";
-import { isOfNetwork, reportsError } from "../../../scenarios/log/end-reason.ts";
-import { identityOf } from "../../../scenarios/log/identity.ts";
-import { hasFields, isStackLine, logLineOf } from "../../../scenarios/log/lines.ts";
-import { secondsText } from "../../html.ts";
+import { isAssertionLine } from "../../../scenarios/run/assertions.ts";
+import { secondsText } from "../../host/html.ts";
 import type { TimedStep } from "./fault-steps.ts";
 import type { TitleOf } from "./node-titles.ts";
 

@@ -4,13 +4,13 @@
  */
 
 import type { CheckResult } from "../../../scenarios/check/verdict.ts";
-import { ActiveFaults, asOutage, type FaultPeriod } from "../../../scenarios/findings/fault-periods.ts";
 import type { FaultImpact } from "../../../scenarios/history/fault-impact.ts";
 import type { FaultEvent, WatchOpenEvent, WatchReplyEvent } from "../../../scenarios/history/history.ts";
 import { madeFaults } from "../../../scenarios/history/made-faults.ts";
 import { returnText, watchText } from "../../../scenarios/history/operation-text.ts";
 import type { TraceEvent } from "../../../scenarios/history/trace.ts";
-import { isRepairName } from "../../../scenarios/plan/faults.ts";
+import { isRepairName } from "../../../scenarios/plan/faults/faults.ts";
+import { ActiveFaults, asOutage, type FaultPeriod } from "../../../scenarios/verdict/fault-periods.ts";
 import { type MemberLane, memberLanes } from "./members.ts";
 import { pairOperations, type ShownPair } from "./pairs.ts";
 import { programText, type ShownEvent, watcherOf, watchReplyText } from "./shown-history.ts";

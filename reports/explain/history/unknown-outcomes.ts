@@ -2,8 +2,8 @@
  * Finds the writes that took effect although their client got an error or no answer.
  */
 
-import { operationsIn } from "../../../scenarios/findings/circumstances.ts";
 import type { HistoryEvent, HistoryKeyValue, OperationAnswer } from "../../../scenarios/history/history.ts";
+import { operationsIn } from "../../../scenarios/verdict/signature/circumstances.ts";
 import type { OperationPair } from "./pairs.ts";
 
 /**

@@ -6,10 +6,10 @@
 import { basename, relative } from "node:path";
 import { fileURLToPath } from "node:url";
 import { shellWord } from "../../../core/text.ts";
-import { seedVariable } from "../../../scenarios/program/program-failure.ts";
-import type { RunResult } from "../../../scenarios/run.ts";
 import { isRecord } from "../../../scenarios/shape.ts";
-import { assignments } from "../../command-line.ts";
+import { seedVariable } from "../../../scenarios/targets/client/program-failure.ts";
+import type { RunResult } from "../../../scenarios/verdict/run-result.ts";
+import { assignments } from "../../host/command-line.ts";
 
 /** What a report is about: its name, and the command that `FAULTLINE_SEED` precedes. */
 export interface TestName {

@@ -4,8 +4,8 @@
 
 import { firstWords } from "../../../core/text.ts";
 import type { HistoryEvent, ProgramEvent } from "../../../scenarios/history/history.ts";
-import { programCaller } from "../../../scenarios/program/program-failure.ts";
-import type { StoryStep } from "../../../scenarios/run.ts";
+import { programCaller } from "../../../scenarios/targets/client/program-failure.ts";
+import type { StoryStep } from "../../../scenarios/verdict/run-result.ts";
 
 const textLengthMax = 100;
 const quotedLengthMin = 12;

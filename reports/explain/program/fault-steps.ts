@@ -3,10 +3,10 @@
  */
 
 import type { FaultEvent, HistoryEvent } from "../../../scenarios/history/history.ts";
-import { faultText } from "../../../scenarios/plan/fault-text.ts";
-import type { MadeFault } from "../../../scenarios/program/fault-driver.ts";
-import type { StoryStep } from "../../../scenarios/run.ts";
-import { durationText } from "../../html.ts";
+import { faultText } from "../../../scenarios/plan/faults/fault-text.ts";
+import type { MadeFault } from "../../../scenarios/targets/client/fault-driver.ts";
+import type { StoryStep } from "../../../scenarios/verdict/run-result.ts";
+import { durationText } from "../../host/html.ts";
 
 /**
  * The history tells which member was the leader, which client was selected, and whether the fault was skipped.

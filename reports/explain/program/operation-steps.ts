@@ -9,10 +9,10 @@ import { CheckContext, defaultCheckOptions } from "../../../scenarios/check/cont
 import { connectionRefused, statusErrorOf } from "../../../scenarios/history/call-errors.ts";
 import type { WatchOpenEvent } from "../../../scenarios/history/history.ts";
 import { operationText, quoteBytes, returnText, watchText } from "../../../scenarios/history/operation-text.ts";
-import { endOfProgram, operatorCaller } from "../../../scenarios/program/program-failure.ts";
-import type { Concern } from "../../../scenarios/program/rules/concern.ts";
-import type { RunResult, StoryStep } from "../../../scenarios/run.ts";
-import { durationText } from "../../html.ts";
+import { endOfProgram, operatorCaller } from "../../../scenarios/targets/client/program-failure.ts";
+import type { Concern } from "../../../scenarios/targets/client/rules/concern.ts";
+import type { RunResult, StoryStep } from "../../../scenarios/verdict/run-result.ts";
+import { durationText } from "../../host/html.ts";
 import { type OperationPair, pairOperations } from "../history/pairs.ts";
 import { watchReplyText } from "../history/shown-history.ts";
 import { effectText } from "../history/unknown-outcomes.ts";

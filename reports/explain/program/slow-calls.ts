@@ -3,8 +3,8 @@
  * fail a run in which the faults did no harm.
  */
 import type { HistoryEvent } from "../../../scenarios/history/history.ts";
-import { operatorCaller } from "../../../scenarios/program/program-failure.ts";
-import { durationText } from "../../html.ts";
+import { operatorCaller } from "../../../scenarios/targets/client/program-failure.ts";
+import { durationText } from "../../host/html.ts";
 import { pairOperations } from "../history/pairs.ts";
 
 const slowMs = 1_000;

@@ -1,9 +1,9 @@
 /*
  * The results of a program's own tests, summed over runs.
  */
-import { worstFirst } from "../../../scenarios/program/go/go-tests.ts";
-import type { RunResult, TestResult } from "../../../scenarios/run.ts";
-import { amountText } from "../../html.ts";
+import { worstFirst } from "../../../scenarios/targets/client/go/go-tests.ts";
+import type { RunResult, TestResult } from "../../../scenarios/verdict/run-result.ts";
+import { amountText } from "../../host/html.ts";
 
 export interface SummedTest extends TestResult {
   readonly scenario: string;

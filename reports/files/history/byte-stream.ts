@@ -7,7 +7,7 @@ import { once } from "node:events";
 import { pipeline, Readable, type Transform } from "node:stream";
 import { createGunzip, createZstdDecompress } from "node:zlib";
 import { messageOf } from "../../../core/text.ts";
-import { UsageError } from "../../exit-code.ts";
+import { UsageError } from "../../host/exit-code.ts";
 
 const programs = { gzip: "\x1f\x8b", zstd: "\x28\xb5\x2f\xfd", xz: "\xfd7zXZ\0", bzip2: "BZh" };
 /** Endings of the files that a directory may contain instead of a plain one. */

@@ -3,8 +3,8 @@
  */
 
 import { name, requireShape } from "../../../scenarios/shape.ts";
-import { maskError, masked } from "../../secrets.ts";
-import { replaceTextFile, requireOutputFile } from "../output.ts";
+import { replaceTextFile, requireOutputFile } from "../../host/output.ts";
+import { maskError, masked } from "../../host/secrets.ts";
 import * as checking from "./check-history.ts";
 import { pageOfHistory } from "./history-page.ts";
 

@@ -2,8 +2,8 @@
  * Refuses a history that does not fit into V8's heap. V8 would abort the process with a stack trace instead.
  */
 import { getHeapStatistics } from "node:v8";
-import { UsageError } from "../../exit-code.ts";
-import { heapLimitBytes } from "../../heap-size.ts";
+import { UsageError } from "../../host/exit-code.ts";
+import { heapLimitBytes } from "../../host/heap-size.ts";
 
 const mebibyte = 2 ** 20;
 /** A margin for young objects. V8 counts their space in its limit, and chooses its size from the machine's memory. */

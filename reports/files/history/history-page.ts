@@ -4,15 +4,15 @@
 
 import type { CheckResult } from "../../../scenarios/check/verdict.ts";
 import type { HistoryEvent } from "../../../scenarios/history/history.ts";
-import type { StoryStep } from "../../../scenarios/run.ts";
-import { faultlineLine } from "../../command-line.ts";
+import type { StoryStep } from "../../../scenarios/verdict/run-result.ts";
 import { firstViolationOf } from "../../explain/explanation.ts";
 import { shownEventsOfJepsen } from "../../explain/history/jepsen-events.ts";
 import { pairOperations } from "../../explain/history/pairs.ts";
 import { callerOf, type ShownEvent, shownHistoryOf, storeLane } from "../../explain/history/shown-history.ts";
 import { ownTimesOf } from "../../explain/history/summary.ts";
+import { faultlineLine } from "../../host/command-line.ts";
+import { masked } from "../../host/secrets.ts";
 import { pageOf } from "../../page/page.ts";
-import { masked } from "../../secrets.ts";
 import { type HistoryVerdict, tallyOfFile } from "./check-history.ts";
 import type { History } from "./read-history.ts";
 

@@ -2,11 +2,11 @@
  * Checks calls against a user's model within limits. Steps alone bound neither time nor memory: a function of the model can
  * be slow or loop, and its states can be large.
  */
-import type { ModelAnswer, ModelRequest } from "../../../scenarios/workload/model/model.ts";
-import { checkRecorded, type HistoryModel } from "../../../scenarios/workload/model/recorded.ts";
-import type { Calls, Judgement } from "../../../scenarios/workload/workload.ts";
-import { cpuNowMs, startWatchdog } from "../../cpu-limit/cpu-limit.ts";
-import { callUsersCode } from "../../cpu-limit/users-code.ts";
+import type { ModelAnswer, ModelRequest } from "../../../scenarios/workloads/model/model.ts";
+import { checkRecorded, type HistoryModel } from "../../../scenarios/workloads/model/recorded.ts";
+import type { Calls, Judgement } from "../../../scenarios/workloads/workload.ts";
+import { cpuNowMs, startWatchdog } from "../../host/cpu-limit/cpu-limit.ts";
+import { callUsersCode } from "../../host/cpu-limit/users-code.ts";
 import { requireHeap } from "./heap.ts";
 
 /** A million steps stand for a second. With a usual model the steps end first, so the verdict does not depend on the machine. */

@@ -7,15 +7,15 @@ import { createRequire } from "node:module";
 import { resolve } from "node:path";
 import { compileFunction } from "node:vm";
 import { issueText } from "../../../scenarios/shape.ts";
-import { Settings } from "../../../scenarios/store/settings.ts";
-import { store } from "../../../scenarios/store/store.ts";
-import { readStoreName } from "../../../scenarios/store/store-name.ts";
-import { type HistoryModel, historyModelShape } from "../../../scenarios/workload/model/recorded.ts";
-import { callUsersCode } from "../../cpu-limit/users-code.ts";
-import { UsageError } from "../../exit-code.ts";
-import { withSecretValues } from "../../secrets.ts";
-import { compileUsersFile, placeOf, scriptName } from "../scenario-file/compile.ts";
-import { entryName } from "../scenario-file/module-places.ts";
+import { Settings } from "../../../scenarios/targets/store/settings.ts";
+import { store } from "../../../scenarios/targets/store/store.ts";
+import { readStoreName } from "../../../scenarios/targets/store/store-name.ts";
+import { type HistoryModel, historyModelShape } from "../../../scenarios/workloads/model/recorded.ts";
+import { callUsersCode } from "../../host/cpu-limit/users-code.ts";
+import { UsageError } from "../../host/exit-code.ts";
+import { withSecretValues } from "../../host/secrets.ts";
+import { compileUsersFile, placeOf, scriptName } from "../../load/compile.ts";
+import { entryName } from "../../load/module-places.ts";
 
 /** @param text a path, with settings as for `--target` @throws UsageError */
 export async function loadModel(text: string): Promise<HistoryModel> {

@@ -4,7 +4,7 @@
  */
 import { isAscii, isUtf8 } from "node:buffer";
 import { utf16Order } from "../../../scenarios/check/formats/format.ts";
-import { UsageError } from "../../exit-code.ts";
+import { UsageError } from "../../host/exit-code.ts";
 
 /** Lines end with LF or CR LF. @param pieces the first one shows the encoding @throws UsageError for invalid bytes */
 export async function* textOf(name: string, pieces: AsyncIterable<Buffer>): AsyncGenerator<string> {

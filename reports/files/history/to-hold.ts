@@ -4,10 +4,10 @@
 
 import { expectationText } from "../../../scenarios/check/expected-violation.ts";
 import type { CheckResult, VerdictWord } from "../../../scenarios/check/verdict.ts";
-import { type JudgedRun, judge } from "../../../scenarios/findings/judgement.ts";
-import { verdictOfRun } from "../../../scenarios/findings/run-verdict.ts";
 import { isRecord } from "../../../scenarios/shape.ts";
-import { masked } from "../../secrets.ts";
+import { type JudgedRun, judge } from "../../../scenarios/verdict/judgement.ts";
+import { verdictOfRun } from "../../../scenarios/verdict/run-verdict.ts";
+import { masked } from "../../host/secrets.ts";
 import { checkHistory, isHistory, linesOfCheck } from "./check-history.ts";
 
 declare global {

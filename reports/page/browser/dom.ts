@@ -1,7 +1,7 @@
 /*
  * Finds and builds the elements of the page. Text always becomes a text node, because keys and values may contain anything.
  */
-import { type Child, flatten, type Markup } from "../../markup.ts";
+import { type Child, flatten, type Markup } from "../../host/markup.ts";
 
 export function elementOf<Kind extends HTMLElement>(id: string, kind: new () => Kind): Kind {
   const element = document.getElementById(id);

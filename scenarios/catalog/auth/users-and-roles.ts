@@ -5,12 +5,12 @@
  * All members must decide alike: if one applies a request that another refuses, their data differ from then on.
  */
 
-import { scenario } from "../../authoring/define-scenario.ts";
-import { isolation, kills, partitions, pauses, powerLosses, swarmOf } from "../../generate/swarm.ts";
-import { usersAndRights } from "../../generate/workload/users.ts";
 import { standardChecks } from "../../plan/checks.ts";
 import { inMostSeeds } from "../../plan/scenario.ts";
 import { oneOf } from "../../random-values.ts";
+import { scenario } from "../../search/authoring/define-scenario.ts";
+import { isolation, kills, partitions, pauses, powerLosses, swarmOf } from "../../search/generate/swarm.ts";
+import { usersAndRights } from "../../search/generate/workload/users.ts";
 
 export default scenario({
   name: "users-and-roles",

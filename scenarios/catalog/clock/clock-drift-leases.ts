@@ -6,16 +6,16 @@
  * explained by the clocks: a lease that ends earlier than that, or that is alive after its expiry was seen.
  */
 
-import { scenario } from "../../authoring/define-scenario.ts";
-import { episodes, repeatFault } from "../../generate/sequence.ts";
-import { kills } from "../../generate/swarm.ts";
-import { leases } from "../../generate/workload/lease.ts";
-import { standardWorkload } from "../../generate/workload/mix.ts";
-import { gets, puts } from "../../generate/workload/register.ts";
-import { compareAndSets } from "../../generate/workload/txn.ts";
+import { at } from "../../plan/faults/timeline.ts";
 import { inMostSeeds } from "../../plan/scenario.ts";
-import { at } from "../../plan/timeline.ts";
 import { between } from "../../random-values.ts";
+import { scenario } from "../../search/authoring/define-scenario.ts";
+import { episodes, repeatFault } from "../../search/generate/sequence.ts";
+import { kills } from "../../search/generate/swarm.ts";
+import { leases } from "../../search/generate/workload/lease.ts";
+import { standardWorkload } from "../../search/generate/workload/mix.ts";
+import { gets, puts } from "../../search/generate/workload/register.ts";
+import { compareAndSets } from "../../search/generate/workload/txn.ts";
 
 export default scenario({
   name: "clock-drift-leases",

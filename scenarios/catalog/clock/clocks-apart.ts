@@ -6,14 +6,14 @@
  * Two scenarios use this: lease reads must become stale, reads confirmed by a quorum must not.
  */
 
-import { episodes } from "../../generate/sequence.ts";
-import { standardWorkload } from "../../generate/workload/mix.ts";
-import { gets, puts } from "../../generate/workload/register.ts";
-import { compareAndSets } from "../../generate/workload/txn.ts";
-import type { PlannedFault } from "../../plan/faults.ts";
+import type { PlannedFault } from "../../plan/faults/faults.ts";
+import { at } from "../../plan/faults/timeline.ts";
 import type { GenerationContext, Workload } from "../../plan/scenario.ts";
-import { at } from "../../plan/timeline.ts";
 import { between } from "../../random-values.ts";
+import { episodes } from "../../search/generate/sequence.ts";
+import { standardWorkload } from "../../search/generate/workload/mix.ts";
+import { gets, puts } from "../../search/generate/workload/register.ts";
+import { compareAndSets } from "../../search/generate/workload/txn.ts";
 
 /**
  * Few keys and many reads, so that a stale read is soon seen. No leases: they depend on the same clocks and have their

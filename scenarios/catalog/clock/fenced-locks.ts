@@ -4,13 +4,13 @@
  * holder's key, and fails when that key is gone.
  */
 
-import { scenario } from "../../authoring/define-scenario.ts";
-import { isolation, kills, pauses, swarmOf } from "../../generate/swarm.ts";
-import { locks } from "../../generate/workload/lock.ts";
-import { standardWorkload } from "../../generate/workload/mix.ts";
-import { gets } from "../../generate/workload/register.ts";
 import { standardChecks } from "../../plan/checks.ts";
 import { inMostSeeds } from "../../plan/scenario.ts";
+import { scenario } from "../../search/authoring/define-scenario.ts";
+import { isolation, kills, pauses, swarmOf } from "../../search/generate/swarm.ts";
+import { locks } from "../../search/generate/workload/lock.ts";
+import { standardWorkload } from "../../search/generate/workload/mix.ts";
+import { gets } from "../../search/generate/workload/register.ts";
 
 export default scenario({
   name: "fenced-locks",

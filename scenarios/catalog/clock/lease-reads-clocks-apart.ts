@@ -2,8 +2,9 @@
  * Breaks the assumption of lease reads: clocks drift apart by far more than the allowance. An isolated leader still
  * believes in its lease after the others have elected a new leader, and answers reads with stale data.
  */
-import { scenario } from "../../authoring/define-scenario.ts";
+
 import { inMostSeeds } from "../../plan/scenario.ts";
+import { scenario } from "../../search/authoring/define-scenario.ts";
 import { clocksApart, readersAndWriters } from "./clocks-apart.ts";
 
 export default scenario({

@@ -7,13 +7,13 @@
  * that is unreachable.
  */
 
-import { scenario } from "../../authoring/define-scenario.ts";
-import { episodes, repeatFault } from "../../generate/sequence.ts";
-import { isolation, kills, oneWayCuts, pauses } from "../../generate/swarm.ts";
-import { withVisiblePauses } from "../../generate/visible-pauses.ts";
+import { at } from "../../plan/faults/timeline.ts";
 import { inMostSeeds } from "../../plan/scenario.ts";
-import { at } from "../../plan/timeline.ts";
 import { between, oneOf, someOf, withProbability } from "../../random-values.ts";
+import { scenario } from "../../search/authoring/define-scenario.ts";
+import { episodes, repeatFault } from "../../search/generate/sequence.ts";
+import { isolation, kills, oneWayCuts, pauses } from "../../search/generate/swarm.ts";
+import { withVisiblePauses } from "../../search/generate/visible-pauses.ts";
 import { readersAndWriters } from "./clocks-apart.ts";
 
 export default scenario({

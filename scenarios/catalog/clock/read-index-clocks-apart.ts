@@ -2,8 +2,9 @@
  * The same clocks that make lease reads stale (lease-reads-clocks-apart). Reads that a quorum confirms do not depend on
  * any clock.
  */
-import { scenario } from "../../authoring/define-scenario.ts";
+
 import { inMostSeeds } from "../../plan/scenario.ts";
+import { scenario } from "../../search/authoring/define-scenario.ts";
 import { clocksApart, readersAndWriters } from "./clocks-apart.ts";
 
 export default scenario({

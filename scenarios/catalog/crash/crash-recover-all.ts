@@ -6,12 +6,12 @@
  * those that lost most may elect a leader among themselves.
  */
 
-import { scenario } from "../../authoring/define-scenario.ts";
-import { type Episode, episodes } from "../../generate/sequence.ts";
-import type { PlannedFault } from "../../plan/faults.ts";
+import type { PlannedFault } from "../../plan/faults/faults.ts";
+import { at } from "../../plan/faults/timeline.ts";
 import { type GenerationContext, inMostSeeds } from "../../plan/scenario.ts";
-import { at } from "../../plan/timeline.ts";
 import { between, withProbability } from "../../random-values.ts";
+import { scenario } from "../../search/authoring/define-scenario.ts";
+import { type Episode, episodes } from "../../search/generate/sequence.ts";
 
 export default scenario({
   name: "crash-recover-all",

@@ -2,11 +2,11 @@
  * Crashes the current leader repeatedly and restarts it.
  */
 
-import { scenario } from "../../authoring/define-scenario.ts";
-import { episodes } from "../../generate/sequence.ts";
+import { at } from "../../plan/faults/timeline.ts";
 import { inMostSeeds } from "../../plan/scenario.ts";
-import { at } from "../../plan/timeline.ts";
 import { withProbability } from "../../random-values.ts";
+import { scenario } from "../../search/authoring/define-scenario.ts";
+import { episodes } from "../../search/generate/sequence.ts";
 
 export default scenario({
   name: "leader-killed",

@@ -2,10 +2,10 @@
  * Restarts one member after another while clients work, as an operator does for every upgrade.
  */
 
-import { scenario } from "../../authoring/define-scenario.ts";
+import { at } from "../../plan/faults/timeline.ts";
 import { inMostSeeds } from "../../plan/scenario.ts";
-import { at } from "../../plan/timeline.ts";
 import { between } from "../../random-values.ts";
+import { scenario } from "../../search/authoring/define-scenario.ts";
 
 const downMs = 1_000;
 

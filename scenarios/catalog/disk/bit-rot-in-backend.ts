@@ -8,12 +8,12 @@
  */
 
 import { defaultMemberConfig } from "../../../core/index.ts";
-import { scenario } from "../../authoring/define-scenario.ts";
-import { episodes, repeatFault } from "../../generate/sequence.ts";
-import { kills, partitions, powerLosses } from "../../generate/swarm.ts";
+import { at } from "../../plan/faults/timeline.ts";
 import { inMostSeeds } from "../../plan/scenario.ts";
-import { at } from "../../plan/timeline.ts";
 import { oneOf, someOf, withProbability } from "../../random-values.ts";
+import { scenario } from "../../search/authoring/define-scenario.ts";
+import { episodes, repeatFault } from "../../search/generate/sequence.ts";
+import { kills, partitions, powerLosses } from "../../search/generate/swarm.ts";
 
 const never = 100 * defaultMemberConfig.snapshotEntries;
 

@@ -8,12 +8,12 @@
  * member that counts. The others may crash and lose power, which loses nothing acknowledged.
  */
 
-import { scenario } from "../../authoring/define-scenario.ts";
-import { episodes, repeatFault } from "../../generate/sequence.ts";
-import { kills, powerLosses } from "../../generate/swarm.ts";
+import { at } from "../../plan/faults/timeline.ts";
 import { inMostSeeds } from "../../plan/scenario.ts";
-import { at } from "../../plan/timeline.ts";
 import { between, someOf } from "../../random-values.ts";
+import { scenario } from "../../search/authoring/define-scenario.ts";
+import { episodes, repeatFault } from "../../search/generate/sequence.ts";
+import { kills, powerLosses } from "../../search/generate/swarm.ts";
 
 export default scenario({
   name: "bit-rot-in-log",

@@ -7,10 +7,10 @@
  * real member waits for space. A simulated one ends, and restarts with everything it acknowledged.
  */
 
-import { scenario } from "../../authoring/define-scenario.ts";
-import { repeatFault } from "../../generate/sequence.ts";
-import { fullDisks, isolation, kills, powerLosses } from "../../generate/swarm.ts";
 import { inMostSeeds } from "../../plan/scenario.ts";
+import { scenario } from "../../search/authoring/define-scenario.ts";
+import { repeatFault } from "../../search/generate/sequence.ts";
+import { fullDisks, isolation, kills, powerLosses } from "../../search/generate/swarm.ts";
 
 export default scenario({
   name: "disk-full",

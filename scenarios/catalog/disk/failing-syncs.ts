@@ -6,10 +6,10 @@
  * Recovery is always possible, because only unsynced data is lost and none of it was acknowledged.
  */
 
-import { scenario } from "../../authoring/define-scenario.ts";
-import { repeatFault } from "../../generate/sequence.ts";
-import { failedSyncs, kills, powerLosses } from "../../generate/swarm.ts";
 import { inMostSeeds } from "../../plan/scenario.ts";
+import { scenario } from "../../search/authoring/define-scenario.ts";
+import { repeatFault } from "../../search/generate/sequence.ts";
+import { failedSyncs, kills, powerLosses } from "../../search/generate/swarm.ts";
 
 export default scenario({
   name: "failing-syncs",

@@ -7,10 +7,10 @@
  * others keep running: if no other member can reach it, it continues alone.
  */
 
-import { scenario } from "../../authoring/define-scenario.ts";
+import { at } from "../../plan/faults/timeline.ts";
 import { inMostSeeds } from "../../plan/scenario.ts";
-import { at } from "../../plan/timeline.ts";
 import { between } from "../../random-values.ts";
+import { scenario } from "../../search/authoring/define-scenario.ts";
 import { catchingUp } from "../membership/catching-up.ts";
 
 const founder = "n1";

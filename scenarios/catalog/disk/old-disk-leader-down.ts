@@ -7,10 +7,10 @@
  * distrusts its disk at every start.
  */
 
-import { scenario } from "../../authoring/define-scenario.ts";
+import { at } from "../../plan/faults/timeline.ts";
 import { inMostSeeds } from "../../plan/scenario.ts";
-import { at } from "../../plan/timeline.ts";
 import { between } from "../../random-values.ts";
+import { scenario } from "../../search/authoring/define-scenario.ts";
 import { catchingUp } from "../membership/catching-up.ts";
 
 function withOldDisk(how: { readonly name: string; readonly why: string; readonly wholeDisk: boolean }) {

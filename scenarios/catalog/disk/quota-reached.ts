@@ -7,13 +7,13 @@
  * from then on.
  */
 
-import { scenario } from "../../authoring/define-scenario.ts";
-import { repeatFault } from "../../generate/sequence.ts";
-import { defragments, isolation, kills } from "../../generate/swarm.ts";
-import { standardSources, standardWorkload } from "../../generate/workload/mix.ts";
-import { puts } from "../../generate/workload/register.ts";
 import { inMostSeeds } from "../../plan/scenario.ts";
 import { oneOf } from "../../random-values.ts";
+import { scenario } from "../../search/authoring/define-scenario.ts";
+import { repeatFault } from "../../search/generate/sequence.ts";
+import { defragments, isolation, kills } from "../../search/generate/swarm.ts";
+import { standardSources, standardWorkload } from "../../search/generate/workload/mix.ts";
+import { puts } from "../../search/generate/workload/register.ts";
 
 const kib = 1_024;
 

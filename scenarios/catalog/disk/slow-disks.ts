@@ -2,10 +2,10 @@
  * Slows the syncs of one member after another. Acknowledgements must wait for them.
  */
 
-import { scenario } from "../../authoring/define-scenario.ts";
-import { repeatFault } from "../../generate/sequence.ts";
-import { kills, powerLosses, slowDisks } from "../../generate/swarm.ts";
 import { inMostSeeds } from "../../plan/scenario.ts";
+import { scenario } from "../../search/authoring/define-scenario.ts";
+import { repeatFault } from "../../search/generate/sequence.ts";
+import { kills, powerLosses, slowDisks } from "../../search/generate/swarm.ts";
 
 export default scenario({
   name: "slow-disks",

@@ -3,11 +3,11 @@
  * writes and watches continue. The log sizes are small, so that a few seconds suffice.
  */
 
-import { scenario } from "../../authoring/define-scenario.ts";
-import { episodes } from "../../generate/sequence.ts";
+import { at } from "../../plan/faults/timeline.ts";
 import { inMostSeeds } from "../../plan/scenario.ts";
-import { at } from "../../plan/timeline.ts";
 import { oneOf } from "../../random-values.ts";
+import { scenario } from "../../search/authoring/define-scenario.ts";
+import { episodes } from "../../search/generate/sequence.ts";
 
 export default scenario({
   name: "slow-follower-snapshot",

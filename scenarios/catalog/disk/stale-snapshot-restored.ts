@@ -7,10 +7,10 @@
  * (core/raft/recovery/recovery.ts).
  */
 
-import { scenario } from "../../authoring/define-scenario.ts";
+import { at } from "../../plan/faults/timeline.ts";
 import { inMostSeeds } from "../../plan/scenario.ts";
-import { at } from "../../plan/timeline.ts";
 import { between } from "../../random-values.ts";
+import { scenario } from "../../search/authoring/define-scenario.ts";
 import { catchingUp } from "../membership/catching-up.ts";
 
 export default scenario({

@@ -15,8 +15,12 @@
  *   between.
  */
 import { defaultMemberConfig, type Random } from "../../../core/index.ts";
-import { scenario } from "../../authoring/define-scenario.ts";
-import type { FaultClass } from "../../generate/sequence.ts";
+import type { PlannedFault } from "../../plan/faults/faults.ts";
+import { at } from "../../plan/faults/timeline.ts";
+import { type GenerationContext, inMostSeeds } from "../../plan/scenario.ts";
+import { between, oneOf, type Range, withProbability } from "../../random-values.ts";
+import { scenario } from "../../search/authoring/define-scenario.ts";
+import type { FaultClass } from "../../search/generate/sequence.ts";
 import {
   badLinks,
   clogs,
@@ -26,12 +30,8 @@ import {
   plainClasses,
   swarmOf,
   transfers,
-} from "../../generate/swarm.ts";
-import { standardWorkload } from "../../generate/workload/mix.ts";
-import type { PlannedFault } from "../../plan/faults.ts";
-import { type GenerationContext, inMostSeeds } from "../../plan/scenario.ts";
-import { at } from "../../plan/timeline.ts";
-import { between, oneOf, type Range, withProbability } from "../../random-values.ts";
+} from "../../search/generate/swarm.ts";
+import { standardWorkload } from "../../search/generate/workload/mix.ts";
 
 const linkClasses: readonly FaultClass[] = [isolation, partitions, oneWayCuts, badLinks, clogs, transfers];
 

@@ -3,10 +3,10 @@
  * acknowledged entries. It must learn that from the others and recover before it takes part in anything.
  */
 
-import { scenario } from "../../authoring/define-scenario.ts";
+import { at } from "../../plan/faults/timeline.ts";
 import { inMostSeeds } from "../../plan/scenario.ts";
-import { at } from "../../plan/timeline.ts";
 import { between, withProbability } from "../../random-values.ts";
+import { scenario } from "../../search/authoring/define-scenario.ts";
 
 export default scenario({
   name: "wiped-member",

@@ -3,13 +3,13 @@
  * Slow watchers, reads of past revisions and members that catch up all meet a compact revision that moves.
  */
 
-import { scenario } from "../../authoring/define-scenario.ts";
-import { repeatFault } from "../../generate/sequence.ts";
-import { kills, partitions } from "../../generate/swarm.ts";
-import { standardSources, standardWorkload } from "../../generate/workload/mix.ts";
 import { standardChecks } from "../../plan/checks.ts";
 import { inMostSeeds } from "../../plan/scenario.ts";
 import { oneOf } from "../../random-values.ts";
+import { scenario } from "../../search/authoring/define-scenario.ts";
+import { repeatFault } from "../../search/generate/sequence.ts";
+import { kills, partitions } from "../../search/generate/swarm.ts";
+import { standardSources, standardWorkload } from "../../search/generate/workload/mix.ts";
 
 export default scenario({
   name: "auto-compaction",

@@ -5,15 +5,15 @@
  */
 
 import type { MemberConfig, Random } from "../../../core/index.ts";
-import { scenario } from "../../authoring/define-scenario.ts";
-import { episodes } from "../../generate/sequence.ts";
-import { leases } from "../../generate/workload/lease.ts";
-import { standardWorkload } from "../../generate/workload/mix.ts";
-import { gets, puts } from "../../generate/workload/register.ts";
+import { at } from "../../plan/faults/timeline.ts";
 import type { Pace } from "../../plan/profile.ts";
 import { inMostSeeds } from "../../plan/scenario.ts";
-import { at } from "../../plan/timeline.ts";
 import { oneOf } from "../../random-values.ts";
+import { scenario } from "../../search/authoring/define-scenario.ts";
+import { episodes } from "../../search/generate/sequence.ts";
+import { leases } from "../../search/generate/workload/lease.ts";
+import { standardWorkload } from "../../search/generate/workload/mix.ts";
+import { gets, puts } from "../../search/generate/workload/register.ts";
 
 /** Short elections: a leader change must prolong a lease by much less than a leader's time in office. */
 const quick = (random: Random): Partial<MemberConfig> => ({

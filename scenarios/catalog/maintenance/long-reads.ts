@@ -3,14 +3,14 @@
  * received snapshots and crashes come between two slices of a read, as they do with hundreds of thousands of keys.
  */
 
-import { scenario } from "../../authoring/define-scenario.ts";
-import { repeatFault } from "../../generate/sequence.ts";
-import { kills, partitions } from "../../generate/swarm.ts";
-import { standardSources, standardWorkload } from "../../generate/workload/mix.ts";
-import { compactions, rangeDeletes, ranges } from "../../generate/workload/range.ts";
-import { comparisons, readOnlyTxns } from "../../generate/workload/txn.ts";
 import { inMostSeeds } from "../../plan/scenario.ts";
 import { oneOf } from "../../random-values.ts";
+import { scenario } from "../../search/authoring/define-scenario.ts";
+import { repeatFault } from "../../search/generate/sequence.ts";
+import { kills, partitions } from "../../search/generate/swarm.ts";
+import { standardSources, standardWorkload } from "../../search/generate/workload/mix.ts";
+import { compactions, rangeDeletes, ranges } from "../../search/generate/workload/range.ts";
+import { comparisons, readOnlyTxns } from "../../search/generate/workload/txn.ts";
 
 export default scenario({
   name: "long-reads",

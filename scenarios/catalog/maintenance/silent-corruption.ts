@@ -6,13 +6,13 @@
  * Logs are never compacted here, because a snapshot would copy the flipped bit to another member.
  */
 
-import { scenario } from "../../authoring/define-scenario.ts";
-import { repeatFault } from "../../generate/sequence.ts";
-import { kills, partitions } from "../../generate/swarm.ts";
-import { standardSources, standardWorkload } from "../../generate/workload/mix.ts";
+import { at } from "../../plan/faults/timeline.ts";
 import { inMostSeeds } from "../../plan/scenario.ts";
-import { at } from "../../plan/timeline.ts";
 import { between, oneOf, withProbability } from "../../random-values.ts";
+import { scenario } from "../../search/authoring/define-scenario.ts";
+import { repeatFault } from "../../search/generate/sequence.ts";
+import { kills, partitions } from "../../search/generate/swarm.ts";
+import { standardSources, standardWorkload } from "../../search/generate/workload/mix.ts";
 
 export default scenario({
   name: "silent-corruption",

@@ -2,10 +2,10 @@
  * A cluster of three members grows to five and shrinks to three again, while leaders fail and clients work.
  */
 
-import { scenario } from "../../authoring/define-scenario.ts";
+import { at } from "../../plan/faults/timeline.ts";
 import { inMostSeeds } from "../../plan/scenario.ts";
-import { at } from "../../plan/timeline.ts";
 import { between, withProbability } from "../../random-values.ts";
+import { scenario } from "../../search/authoring/define-scenario.ts";
 import { catchingUp } from "./catching-up.ts";
 
 export default scenario({

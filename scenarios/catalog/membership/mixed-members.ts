@@ -4,13 +4,13 @@
  * entry of the log must have the same effect on each member, whatever its own settings are.
  */
 
-import { scenario } from "../../authoring/define-scenario.ts";
-import { episodes } from "../../generate/sequence.ts";
-import { leases } from "../../generate/workload/lease.ts";
-import { standardSources, standardWorkload } from "../../generate/workload/mix.ts";
+import { at } from "../../plan/faults/timeline.ts";
 import { inMostSeeds } from "../../plan/scenario.ts";
-import { at } from "../../plan/timeline.ts";
 import { oneOf, withProbability } from "../../random-values.ts";
+import { scenario } from "../../search/authoring/define-scenario.ts";
+import { episodes } from "../../search/generate/sequence.ts";
+import { leases } from "../../search/generate/workload/lease.ts";
+import { standardSources, standardWorkload } from "../../search/generate/workload/mix.ts";
 
 export default scenario({
   name: "mixed-members",

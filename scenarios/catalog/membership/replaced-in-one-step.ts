@@ -3,10 +3,10 @@
  * At that moment the cluster is partitioned, or the leader crashes before it leaves the joint configuration.
  */
 
-import { scenario } from "../../authoring/define-scenario.ts";
+import { at } from "../../plan/faults/timeline.ts";
 import { inMostSeeds } from "../../plan/scenario.ts";
-import { at } from "../../plan/timeline.ts";
 import { between, oneOf, withProbability } from "../../random-values.ts";
+import { scenario } from "../../search/authoring/define-scenario.ts";
 import { catchingUp } from "./catching-up.ts";
 
 export default scenario({

@@ -3,10 +3,10 @@
  * terms arrive in order, after the others have continued without the member.
  */
 
-import { scenario } from "../../authoring/define-scenario.ts";
-import { repeatFault } from "../../generate/sequence.ts";
-import { clogs, isolation } from "../../generate/swarm.ts";
 import { inMostSeeds } from "../../plan/scenario.ts";
+import { scenario } from "../../search/authoring/define-scenario.ts";
+import { repeatFault } from "../../search/generate/sequence.ts";
+import { clogs, isolation } from "../../search/generate/swarm.ts";
 
 export default scenario({
   name: "clogged-links",

@@ -2,10 +2,10 @@
  * Links fail and recover faster than an election takes, at changing places, and also lose and reorder messages.
  */
 
-import { scenario } from "../../authoring/define-scenario.ts";
-import { repeatFault } from "../../generate/sequence.ts";
-import { badLinks, isolation, oneWayCuts, partitions } from "../../generate/swarm.ts";
 import { inMostSeeds } from "../../plan/scenario.ts";
+import { scenario } from "../../search/authoring/define-scenario.ts";
+import { repeatFault } from "../../search/generate/sequence.ts";
+import { badLinks, isolation, oneWayCuts, partitions } from "../../search/generate/swarm.ts";
 
 export default scenario({
   name: "flapping-links",

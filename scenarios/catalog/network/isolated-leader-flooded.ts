@@ -3,12 +3,12 @@
  * refuses the rest. A refusal guarantees that the write never happens.
  */
 
-import { scenario } from "../../authoring/define-scenario.ts";
-import { episodes } from "../../generate/sequence.ts";
-import { standardWorkload } from "../../generate/workload/mix.ts";
-import { gets, puts } from "../../generate/workload/register.ts";
+import { at } from "../../plan/faults/timeline.ts";
 import { inMostSeeds } from "../../plan/scenario.ts";
-import { at } from "../../plan/timeline.ts";
+import { scenario } from "../../search/authoring/define-scenario.ts";
+import { episodes } from "../../search/generate/sequence.ts";
+import { standardWorkload } from "../../search/generate/workload/mix.ts";
+import { gets, puts } from "../../search/generate/workload/register.ts";
 
 export default scenario({
   name: "isolated-leader-flooded",

@@ -3,10 +3,10 @@
  * a read with data that the majority has since changed.
  */
 
-import { scenario } from "../../authoring/define-scenario.ts";
-import { episodes } from "../../generate/sequence.ts";
+import { at } from "../../plan/faults/timeline.ts";
 import { inMostSeeds } from "../../plan/scenario.ts";
-import { at } from "../../plan/timeline.ts";
+import { scenario } from "../../search/authoring/define-scenario.ts";
+import { episodes } from "../../search/generate/sequence.ts";
 
 export default scenario({
   name: "leader-cut-off",

@@ -3,11 +3,11 @@
  * returns; then service must continue.
  */
 
-import { scenario } from "../../authoring/define-scenario.ts";
-import { episodes } from "../../generate/sequence.ts";
+import { at } from "../../plan/faults/timeline.ts";
 import { inMostSeeds } from "../../plan/scenario.ts";
-import { at } from "../../plan/timeline.ts";
 import { someOf, withProbability } from "../../random-values.ts";
+import { scenario } from "../../search/authoring/define-scenario.ts";
+import { episodes } from "../../search/generate/sequence.ts";
 
 export default scenario({
   name: "majority-lost-then-back",

@@ -9,7 +9,7 @@ import type { Fields } from "../../history/text/json-records.ts";
 import { FormatError } from "../../history/text/records.ts";
 import { upgradedEvent } from "../../history/upgrade.ts";
 import { describeValue, isRecord, issueText, type Fields as Shapes } from "../../shape.ts";
-import { storeAnswerShapes, storeRequestShapes } from "../../workload/index.ts";
+import { storeAnswerShapes, storeRequestShapes } from "../../workloads/index.ts";
 
 type Kind = "number" | "whole number" | "string" | "decimal string" | "boolean" | "array" | "object";
 /** The name of an optional field ends with "?". */

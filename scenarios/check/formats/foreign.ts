@@ -5,7 +5,7 @@
 import type { HistoryEvent, HistoryMeta, Operation, OperationAnswer } from "../../history/history.ts";
 import { unreported } from "../../history/operations.ts";
 
-export { compareAndSetAnswer, foundAnswer } from "../../workload/registers/calls.ts";
+export { compareAndSetAnswer, foundAnswer } from "../../workloads/registers/calls.ts";
 
 export const foreignMeta = (target: string, startRevision: number): HistoryMeta => ({
   type: "meta",

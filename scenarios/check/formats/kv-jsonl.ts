@@ -9,7 +9,7 @@ import { unreported } from "../../history/operations.ts";
 import type { Fields } from "../../history/text/json-records.ts";
 import { FormatError } from "../../history/text/records.ts";
 import { describeValue } from "../../shape.ts";
-import { utf8Of } from "../../workload/texts.ts";
+import { utf8Of } from "../../workloads/texts.ts";
 import {
   compareAndSet,
   compareAndSetAnswer,

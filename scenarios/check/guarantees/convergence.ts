@@ -1,14 +1,14 @@
 /*
- * The check of the promise "causal-convergence". workload/registers/ has its rule for keys. No item replaces another, so
+ * The check of the promise "causal-convergence". workloads/registers/ has its rule for keys. No item replaces another, so
  * lists keep the rule of `durable`.
  */
 
 import { answerWrote, type CompactHistory } from "../../history/operations.ts";
-import { storeWorkloads } from "../../workload/index.ts";
-import { CausalOrder } from "../../workload/registers/causal-order.ts";
-import { mergedValuesOf } from "../../workload/registers/convergence.ts";
-import { registers } from "../../workload/registers/registers.ts";
-import { lastReadsOf } from "../../workload/registers/writes.ts";
+import { storeWorkloads } from "../../workloads/index.ts";
+import { CausalOrder } from "../../workloads/registers/causal-order.ts";
+import { mergedValuesOf } from "../../workloads/registers/convergence.ts";
+import { registers } from "../../workloads/registers/registers.ts";
+import { lastReadsOf } from "../../workloads/registers/writes.ts";
 import { crashesIn } from "../member-crashes.ts";
 import { withRemedies } from "../remedies.ts";
 import { type CheckResult, untestedResult } from "../verdict.ts";

@@ -17,7 +17,7 @@ import {
   type Step,
 } from "../../history/operations.ts";
 import { ranOnNodes } from "../../history/tested.ts";
-import { quoteBytes, quoteKey } from "../../workload/texts.ts";
+import { quoteBytes, quoteKey } from "../../workloads/texts.ts";
 import type { CheckContext } from "../context.ts";
 import type { CheckResult, Violation } from "../verdict.ts";
 import { resultOfLostWrites } from "./lost-writes.ts";

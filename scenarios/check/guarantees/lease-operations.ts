@@ -3,11 +3,11 @@
  * answers show to be attached, and the events that may have stopped its clock. leases.ts checks the rules.
  */
 
+import type { LeaseEvent } from "../../history/etcd-model/lease.ts";
 import type { OperationAnswer } from "../../history/history.ts";
 import { answerWrote, compareText, type Op, type Step } from "../../history/operations.ts";
 import { isOwnTarget } from "../../history/tested.ts";
-import type { LeaseEvent } from "../../model/lease.ts";
-import { harmOfFault } from "../../plan/faults.ts";
+import { harmOfFault } from "../../plan/faults/faults.ts";
 import type { CheckContext } from "../context.ts";
 import type { RevisionLog } from "../revision-log.ts";
 

@@ -7,9 +7,9 @@
 
 import { counted } from "../../../core/text.ts";
 import { firstIndex } from "../../binary-search.ts";
+import { type LeaseEvent, leaseWindow } from "../../history/etcd-model/lease.ts";
 import { mayWrite, never, type Op, type Step } from "../../history/operations.ts";
 import { procedureStartMsOf } from "../../history/procedure.ts";
-import { type LeaseEvent, leaseWindow } from "../../model/lease.ts";
 import type { CheckContext } from "../context.ts";
 import { type CheckResult, resultOf, unorderedResult, type Violation, violationBy } from "../verdict.ts";
 import {

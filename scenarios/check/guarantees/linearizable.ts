@@ -6,7 +6,7 @@
 
 import { compileHistory } from "../../history/compile-history.ts";
 import { type CompactHistory, mayWrite, type Op, type Step } from "../../history/operations.ts";
-import { isRepairName } from "../../plan/faults.ts";
+import { isRepairName } from "../../plan/faults/faults.ts";
 import type { CheckContext } from "../context.ts";
 import { crashesIn } from "../member-crashes.ts";
 import { type Decision, decideLinearizable } from "../order/linearizable.ts";

@@ -10,7 +10,7 @@ import { counted } from "../../../core/text.ts";
 import type { HistoryKeyValue } from "../../history/history.ts";
 import { opText } from "../../history/operation-text.ts";
 import type { Op, Step } from "../../history/operations.ts";
-import { quoteKey } from "../../workload/texts.ts";
+import { quoteKey } from "../../workloads/texts.ts";
 import type { CheckContext } from "../context.ts";
 import { type CheckResult, resultOf, type Violation, violationBy } from "../verdict.ts";
 

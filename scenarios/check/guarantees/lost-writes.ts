@@ -1,10 +1,10 @@
 /*
  * The result of the check `durable`. One run can lose writes in several ways, so the lost writes are divided into
- * episodes, and the result has the first write of each. findings/fault-evidence.ts finds the fault of an episode.
+ * episodes, and the result has the first write of each. verdict/signature/fault-evidence.ts finds its fault.
  */
 
 import type { CompactHistory, Op } from "../../history/operations.ts";
-import type { Anomaly, FinalWrites } from "../../workload/workload.ts";
+import type { Anomaly, FinalWrites } from "../../workloads/workload.ts";
 import { type CheckResult, resultOf, type Violation, violationsMax } from "../verdict.ts";
 
 /** A write, as far as episodes need it. */

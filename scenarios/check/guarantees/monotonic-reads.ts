@@ -5,7 +5,7 @@
  */
 import { opText } from "../../history/operation-text.ts";
 import type { CompactHistory, Op } from "../../history/operations.ts";
-import type { RegisterWrites } from "../../workload/registers/writes.ts";
+import type { RegisterWrites } from "../../workloads/registers/writes.ts";
 import type { Violation } from "../verdict.ts";
 
 interface Read {

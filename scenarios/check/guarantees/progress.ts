@@ -9,7 +9,7 @@
 import { counted } from "../../../core/text.ts";
 import { isFinalHealing } from "../../history/made-faults.ts";
 import { answerWrote, mayWrite, unreported } from "../../history/operations.ts";
-import { isStoreWrite } from "../../workload/index.ts";
+import { isStoreWrite } from "../../workloads/index.ts";
 import type { CheckContext } from "../context.ts";
 import { type CheckResult, lackingResult, resultOf, unknownResult, type Violation } from "../verdict.ts";
 

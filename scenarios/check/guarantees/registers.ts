@@ -6,9 +6,9 @@
 import { counted } from "../../../core/text.ts";
 import { opText, quoteBytes } from "../../history/operation-text.ts";
 import type { CompactHistory } from "../../history/operations.ts";
-import { workloads } from "../../workload/index.ts";
-import { registers } from "../../workload/registers/registers.ts";
-import { RegisterWrites } from "../../workload/registers/writes.ts";
+import { workloads } from "../../workloads/index.ts";
+import { registers } from "../../workloads/registers/registers.ts";
+import { RegisterWrites } from "../../workloads/registers/writes.ts";
 import { type CheckResult, resultOf, type Violation, violationBy } from "../verdict.ts";
 import { callsOf } from "../workload-calls.ts";
 import { resultOfLostWrites } from "./lost-writes.ts";

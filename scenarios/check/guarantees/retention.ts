@@ -7,7 +7,7 @@
 import { counted } from "../../../core/text.ts";
 import type { AutoCompactionEvent } from "../../history/history.ts";
 import type { Op } from "../../history/operations.ts";
-import { harmOfFault } from "../../plan/faults.ts";
+import { harmOfFault } from "../../plan/faults/faults.ts";
 import type { CheckContext } from "../context.ts";
 import { type CheckResult, resultOf, unorderedResult, type Violation, violationBy } from "../verdict.ts";
 

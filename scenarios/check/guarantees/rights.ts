@@ -1,7 +1,4 @@
 import { counted } from "../../../core/text.ts";
-import { isKv, type KvOperation } from "../../history/history.ts";
-import { opText } from "../../history/operation-text.ts";
-import type { Op } from "../../history/operations.ts";
 import {
   hasEmptyRange,
   intervalOf,
@@ -11,8 +8,11 @@ import {
   requiredRights,
   unanswered,
   type Window,
-} from "../../model/rights.ts";
-import { quoteKey } from "../../workload/texts.ts";
+} from "../../history/etcd-model/rights.ts";
+import { isKv, type KvOperation } from "../../history/history.ts";
+import { opText } from "../../history/operation-text.ts";
+import type { Op } from "../../history/operations.ts";
+import { quoteKey } from "../../workloads/texts.ts";
 import type { CheckContext } from "../context.ts";
 import { type CheckResult, resultOf, type Violation, violationBy } from "../verdict.ts";
 

@@ -6,7 +6,7 @@
 import type { HistoryKeyValue } from "../../history/history.ts";
 import { opText } from "../../history/operation-text.ts";
 import { answerWrote, type CompactHistory, type Op } from "../../history/operations.ts";
-import { quoteKey } from "../../workload/texts.ts";
+import { quoteKey } from "../../workloads/texts.ts";
 import type { Violation } from "../verdict.ts";
 
 /** A key-value that a linearizable read of the present state has returned. */

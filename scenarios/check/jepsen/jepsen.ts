@@ -7,7 +7,7 @@ import { never } from "../../history/operations.ts";
 import { EdnReader, endOfText } from "../../history/text/edn-reader.ts";
 import { type EdnValue, nil } from "../../history/text/edn-values.ts";
 import { FormatError, shorten } from "../../history/text/records.ts";
-import type { LevelName } from "../../workload/transactions/isolation/levels.ts";
+import type { LevelName } from "../../workloads/transactions/isolation/levels.ts";
 import { type CheckResult, lackingResult, noAnswerText } from "../verdict.ts";
 import type { JepsenCalls } from "./calls.ts";
 import { checkMutex } from "./mutex.ts";

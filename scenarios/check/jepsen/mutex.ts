@@ -3,8 +3,8 @@
  * release it, and its holder cannot acquire it again.
  */
 import { nil } from "../../history/text/edn-values.ts";
-import { checkIndependentKeys } from "../order/search/independent-keys.ts";
-import type { DescribedOperation } from "../order/search/one-key.ts";
+import { checkIndependentKeys } from "../order/values/independent-keys.ts";
+import type { DescribedOperation } from "../order/values/one-key.ts";
 import { type CheckResult, lackingResult } from "../verdict.ts";
 import type { JepsenCalls } from "./calls.ts";
 

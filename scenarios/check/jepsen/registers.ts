@@ -8,10 +8,10 @@
 import { shellWord } from "../../../core/text.ts";
 import { type EdnValue, nil } from "../../history/text/edn-values.ts";
 import { shorten } from "../../history/text/records.ts";
-import { utf8Of } from "../../workload/texts.ts";
-import { checkIndependentKeys, type RecordedKey } from "../order/search/independent-keys.ts";
-import { anyValue, type Change, type Condition, type KeyValue, noChange } from "../order/search/key-operation.ts";
-import { type DescribedOperation, valueText } from "../order/search/one-key.ts";
+import { utf8Of } from "../../workloads/texts.ts";
+import { checkIndependentKeys, type RecordedKey } from "../order/values/independent-keys.ts";
+import { anyValue, type Change, type Condition, type KeyValue, noChange } from "../order/values/key-operation.ts";
+import { type DescribedOperation, valueText } from "../order/values/one-key.ts";
 import { type CheckResult, unknownResult } from "../verdict.ts";
 import type { JepsenCalls } from "./calls.ts";
 import { readTestOf } from "./workload.ts";

@@ -9,14 +9,14 @@
 import { counted } from "../../../core/text.ts";
 import { never } from "../../history/operations.ts";
 import { type EdnValue, nil } from "../../history/text/edn-values.ts";
-import { boundText, type Part, searchInTurn } from "../order/search/in-turn.ts";
+import { boundText, type Part, searchInTurn } from "../order/values/in-turn.ts";
 import {
   type Deepest,
   type SearchLimits,
   type SearchModel,
   type SearchResult,
   searchOrder,
-} from "../order/search/search.ts";
+} from "../order/values/search.ts";
 import {
   type CheckResult,
   explainingStepsMax,

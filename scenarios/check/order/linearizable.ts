@@ -4,7 +4,7 @@
  * 1. If answers contain revisions, the order is known except for operations with an unknown outcome
  *    (revision-order.ts).
  * 2. Without revisions, and to distinguish wrong data from a wrong revision, it searches for an order of the values
- *    (search/search-without-revisions.ts).
+ *    (values/search-without-revisions.ts).
  *
  * The result is "holds" only if `verifyOrder` has accepted the order. Source: Herlihy and Wing 1990; etcd's KV API
  * guarantees.
@@ -14,14 +14,14 @@ import { unreachable } from "../../../core/index.ts";
 import { counted } from "../../../core/text.ts";
 import { opText } from "../../history/operation-text.ts";
 import { type CompactHistory, mayWrite, type Op, type Step, type WatchReplyAt } from "../../history/operations.ts";
-import { quoteBytes, quoteKey } from "../../workload/texts.ts";
+import { quoteBytes, quoteKey } from "../../workloads/texts.ts";
 import { explainingStepsMax, type VerdictWord, type Violation } from "../verdict.ts";
 import { otherClient } from "./replay-store.ts";
 import { longestOrder } from "./revisions/longest-order.ts";
 import { type ClaimFault, collectClaims, isClaimFault, type RevisionClaims } from "./revisions/revision-claims.ts";
 import { type Contradiction, orderByRevision } from "./revisions/revision-order.ts";
 import { sortByRevision } from "./revisions/sort-by-revision.ts";
-import { searchWithoutRevisions } from "./search/search-without-revisions.ts";
+import { searchWithoutRevisions } from "./values/search-without-revisions.ts";
 import { type Order, type OrderFault, verifyOrder } from "./verify-order.ts";
 
 export interface Decision {

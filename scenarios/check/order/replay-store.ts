@@ -2,7 +2,7 @@
  * A store that executes operations in a given order and compares each recorded answer with the correct one. Each key
  * has immutable records, so that steps can be undone and old revisions read.
  *
- * Semantics: etcd v3 API, KV and Lease. scenarios/model/kv.ts is the slow and simple counterpart.
+ * Semantics: etcd v3 API, KV and Lease. scenarios/history/etcd-model/kv.ts is the slow and simple counterpart.
  */
 
 import { unreachable } from "../../../core/index.ts";

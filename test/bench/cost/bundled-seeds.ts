@@ -4,8 +4,8 @@
  */
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { recordingPlugin } from "../../../sim/campaign/search/recording-plugin.ts";
-import { setV8Flags } from "../../../sim/campaign/v8-flags.ts";
+import { recordingPlugin } from "../../../sim/search/guided/recording-plugin.ts";
+import { setV8Flags } from "../../../sim/search/v8-flags.ts";
 import { bundle } from "../../planted/command/bundle.ts";
 import { checkout } from "../../planted/command/planted-bugs.ts";
 import type { Bundle } from "./components.ts";

@@ -16,12 +16,12 @@ const inclusive: readonly string[] = [checks, invariants, digest, plans];
 /** The first pattern that matches a source path decides. */
 const components: readonly (readonly [RegExp, string])[] = [
   [/^scenarios\/check\//, checks],
-  [/^sim\/(?:invariants|cluster-rules)/, invariants],
-  [/^sim\/digest/, digest],
-  [/^scenarios\/generate-plan/, plans],
-  [/^(?:scenarios\/session|sim\/clients)\//, "clients and recorder"],
-  [/^(?:sim\/backend|sim\/machine\/lender|chaos\/member\/backend)/, "backend"],
-  [/^(?:core\/storage|core\/server\/log-writer|sim\/disk|chaos\/member\/disk)/, "log"],
+  [/^sim\/scopes\/(?:invariants|cluster\/rules)/, invariants],
+  [/^sim\/machine\/digest/, digest],
+  [/^scenarios\/search\/generate\//, plans],
+  [/^(?:scenarios\/run\/session|sim\/scopes\/cluster\/clients)\//, "clients and recorder"],
+  [/^(?:sim\/scopes\/backend|chaos\/member\/backend)/, "backend"],
+  [/^(?:core\/storage|core\/server\/log-writer|sim\/scopes\/cluster\/machine\/disk|chaos\/member\/disk)/, "log"],
   [/^core\/raft\//, "Raft"],
   [/^core\/(?:apply|mvcc|lease|auth)\//, "apply and store"],
   [/^core\/watch\//, "watches"],

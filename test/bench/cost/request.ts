@@ -32,7 +32,7 @@ async function measure({ pid, clientPort }: Server, call: "put" | "range") {
 async function profileMember(directory: string): Promise<void> {
   // The released bundle lacks the comments that name its source files.
   const [path, main] = [join(directory, "member.mjs"), join(directory, "main.mjs")];
-  await writeBundle("chaos/etcd.ts", path);
+  await writeBundle("chaos/cli/etcd/etcd.ts", path);
   writeFileSync(main, 'import { run } from "./member.mjs";\nprocess.exit(await run(process.argv.slice(2)));\n');
   const flags = ["--cpu-prof", `--cpu-prof-dir=${directory}`, "--cpu-prof-name=profile.json"];
   const cluster = await startCluster({ name: ours.name, command: [process.execPath, ...flags, main] }, 1);

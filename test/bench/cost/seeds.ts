@@ -3,9 +3,9 @@
  * bundled-seeds.ts loads this file.
  */
 
-import { clusterBatchRunsMax } from "../../../sim/campaign/seed-batches.ts";
-import { type RunTask, runOnCore } from "../../../sim/campaign/worker.ts";
-import { defaultMode } from "../../../sim/scope.ts";
+import { defaultMode } from "../../../sim/scopes/scope.ts";
+import { clusterBatchRunsMax } from "../../../sim/search/seed-batches.ts";
+import { type RunTask, runOnCore } from "../../../sim/search/worker.ts";
 
 /** @returns the number of events */
 export function runSeeds(name: string, seeds: { readonly after: number; readonly runs: number }): number {

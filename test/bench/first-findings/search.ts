@@ -7,7 +7,7 @@ import { once } from "node:events";
 import { appendFileSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
-import type { RunResult } from "../../../scenarios/run.ts";
+import type { RunResult } from "../../../scenarios/verdict/run-result.ts";
 import { cpuOfTreeS } from "../cost/cpu-time.ts";
 
 /** One command `faultline sim`. */

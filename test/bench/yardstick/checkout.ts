@@ -4,8 +4,8 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
-import type { RunResult } from "../../../scenarios/run.ts";
-import type { GuestSubject } from "../../../sim/guest/servers/subject.ts";
+import type { RunResult } from "../../../scenarios/verdict/run-result.ts";
+import type { GuestSubject } from "../../../sim/targets/subject.ts";
 import { occasionIn } from "./sets.ts";
 
 /** What the yardstick needs to know about a run. */
@@ -39,27 +39,29 @@ interface Feedback {
   readonly landmarks?: readonly { readonly name: string }[];
 }
 
-type Product = typeof import("../../../scenarios/drive/logs/node-logs.ts") &
-  typeof import("../../../scenarios/findings/causes.ts") &
+type Product = typeof import("../../../scenarios/run/logs/node-logs.ts") &
+  typeof import("../../../scenarios/verdict/signature/causes.ts") &
   typeof import("../../../scenarios/search/plan-search.ts") &
-  typeof import("../../../sim/campaign/guest-targets.ts") &
-  typeof import("../../../sim/campaign/v8-flags.ts") &
-  typeof import("../../../sim/guest/scope.ts") &
-  typeof import("../../../sim/guest/subject-of.ts") &
-  typeof import("../../../sim/guest/world/target.ts") &
-  typeof import("../../../sim/random.ts") & { readonly BranchingSearch?: new (options: object) => BranchingSearch };
+  typeof import("../../../sim/targets/guest-targets.ts") &
+  typeof import("../../../sim/search/v8-flags.ts") &
+  typeof import("../../../sim/targets/scope.ts") &
+  typeof import("../../../sim/targets/subject-of.ts") &
+  typeof import("../../../sim/world/target.ts") &
+  typeof import("../../../sim/machine/random.ts") & {
+    readonly BranchingSearch?: new (options: object) => BranchingSearch;
+  };
 
 const modules = [
-  "scenarios/drive/logs/node-logs",
-  "scenarios/findings/causes",
+  "scenarios/run/logs/node-logs",
+  "scenarios/verdict/signature/causes",
   "scenarios/search/branching-search",
   "scenarios/search/plan-search",
-  "sim/campaign/guest-targets",
-  "sim/campaign/v8-flags",
-  "sim/guest/scope",
-  "sim/guest/subject-of",
-  "sim/guest/world/target",
-  "sim/random",
+  "sim/targets/guest-targets",
+  "sim/search/v8-flags",
+  "sim/targets/scope",
+  "sim/targets/subject-of",
+  "sim/world/target",
+  "sim/machine/random",
 ];
 
 /** Its runs must not overlap. */

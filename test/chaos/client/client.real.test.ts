@@ -9,7 +9,7 @@ import { streamCalls } from "../../../core/wire/calls.ts";
 import { type Cluster, startCluster } from "../../../index.ts";
 import { watchFrom } from "../../kit/requests.ts";
 import { waitMsMax } from "../../kit/wait-until.ts";
-import { stockEtcd, whyNoStockEtcd } from "../stock-etcd.ts";
+import { stockEtcd, whyNoStockEtcd } from "../cluster/stock-etcd.ts";
 
 test("a call to a closed port reports that the request was not sent", async () => {
   const client = new EtcdClient({ endpoint: "127.0.0.1:1" });

@@ -11,8 +11,8 @@ import { retryTakenPorts } from "../../../chaos/cluster/link/free-ports.ts";
 import { faultlineCommand } from "../../../chaos/cluster/programs.ts";
 import { type Cluster, startCluster } from "../../../index.ts";
 import { waitUntil } from "../../kit/wait-until.ts";
-import { whyNoStockEtcd } from "../stock-etcd.ts";
 import { isAlive } from "./is-alive.ts";
+import { whyNoStockEtcd } from "./stock-etcd.ts";
 
 const timeoutMs = 240_000;
 const noEtcd = whyNoStockEtcd !== undefined;

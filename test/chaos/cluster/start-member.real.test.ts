@@ -4,12 +4,12 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, expect, onTestFinished, test } from "vitest";
+import { run as etcd } from "../../../chaos/cli/etcd/etcd.ts";
 import { findMember } from "../../../chaos/client/member-names.ts";
 import { freePorts } from "../../../chaos/cluster/link/free-ports.ts";
 import { checkPlace } from "../../../chaos/cluster/membership/join.ts";
 import { Supervisor } from "../../../chaos/cluster/process/supervisor.ts";
 import { run as etcdctl } from "../../../chaos/ctl/etcdctl.ts";
-import { run as etcd } from "../../../chaos/etcd.ts";
 import { memberIdOf } from "../../../core/index.ts";
 import { type EmbeddedMember, type MemberOptions, startMember } from "../../../index.ts";
 import { printedBy } from "../../kit/printed.ts";

@@ -12,7 +12,7 @@ import { run as etcdctl } from "../../../chaos/ctl/etcdctl.ts";
 import { run as etcdutl } from "../../../chaos/ctl/etcdutl.ts";
 import { type ClusterMember, type ClusterOptions, startCluster } from "../../../index.ts";
 import { printedBy } from "../../kit/printed.ts";
-import { whyNoStockEtcd } from "../stock-etcd.ts";
+import { whyNoStockEtcd } from "../cluster/stock-etcd.ts";
 
 const ctl = ({ endpoint }: ClusterMember, line: string, timeout = "120s") =>
   printedBy(() => etcdctl([`--endpoints=${endpoint}`, `--command-timeout=${timeout}`, ...line.split(" ")]));

@@ -7,7 +7,7 @@ import { endpointsFrom } from "../../../chaos/ctl/etcdctl/srv-endpoints.ts";
 import { run } from "../../../chaos/ctl/etcdctl.ts";
 import { type Cluster, startCluster } from "../../../index.ts";
 import { printedBy } from "../../kit/printed.ts";
-import { stockEtcd, whyNoStockEtcd } from "../stock-etcd.ts";
+import { stockEtcd, whyNoStockEtcd } from "../cluster/stock-etcd.ts";
 
 let endpoint = "127.0.0.1:1";
 afterEach(() => vi.restoreAllMocks());

@@ -8,8 +8,8 @@ import { encodeTombstone } from "../../../core/mvcc/key-value.ts";
 import { encodeRevision } from "../../../core/mvcc/revision.ts";
 import { printedBy } from "../../kit/printed.ts";
 import { type RealCluster, startCluster } from "../../kit/real-members.ts";
-import { stockEtcd, whyNoStockEtcd } from "../stock-etcd.ts";
-import { callV3, urlOf } from "../v2/requests.ts";
+import { stockEtcd, whyNoStockEtcd } from "../cluster/stock-etcd.ts";
+import { callV3, urlOf } from "../member/v2/requests.ts";
 
 const inspect = (...args: string[]) => printedBy(() => etcdutl(["inspect", ...args]));
 

@@ -8,13 +8,13 @@ import { join } from "node:path";
 import { ownProgram } from "../../../chaos/cluster/own-program.ts";
 import { etcdAt } from "../../../chaos/cluster/stock-etcd.ts";
 import { generateDrill } from "../../../chaos/drill/record/drill-plans.ts";
-import { programTarget } from "../../../chaos/drill/targets/program.ts";
+import { programTarget } from "../../../chaos/targets/etcd/program.ts";
 import steady from "../../../scenarios/catalog/steady.ts";
 import type { CheckResult } from "../../../scenarios/check/verdict.ts";
 import type { HistoryEvent } from "../../../scenarios/history/history.ts";
-import type { PlannedFault } from "../../../scenarios/plan/faults.ts";
+import type { PlannedFault } from "../../../scenarios/plan/faults/faults.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
-import { stockEtcd } from "../stock-etcd.ts";
+import { stockEtcd } from "../cluster/stock-etcd.ts";
 
 /** Elections begin after 300 to 540 ms. A change of members does not wait until they have been connected for 5 s. */
 const config = { tickMs: 60, electionTicks: 5, strictReconfig: false };

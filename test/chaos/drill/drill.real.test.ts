@@ -5,7 +5,7 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { ownProgram } from "../../../chaos/cluster/own-program.ts";
-import { programTarget } from "../../../chaos/drill/targets/program.ts";
+import { programTarget } from "../../../chaos/targets/etcd/program.ts";
 import type { HistoryEvent } from "../../../scenarios/history/history.ts";
 import { temporaryFolder } from "../../kit/temporary-folder.ts";
 import { failedChecks } from "./drill-plan.ts";

@@ -6,11 +6,11 @@ import { withoutUnpromised } from "../../../chaos/drill/faults/unpromised.ts";
 import { excuseFullDisk } from "../../../chaos/drill/observe/full-machine.ts";
 import { FaultPoints } from "../../../chaos/member/disk/fault-points.ts";
 import { resultOf, type Violation } from "../../../scenarios/check/verdict.ts";
-import { faultEventOf } from "../../../scenarios/drive/fault-effect.ts";
-import { crashViolation } from "../../../scenarios/drive/logs/crash-log.ts";
 import type { HistoryEvent } from "../../../scenarios/history/history.ts";
-import { Recorder } from "../../check/history-kit.ts";
+import { faultEventOf } from "../../../scenarios/run/faults/fault-effect.ts";
+import { crashViolation } from "../../../scenarios/run/logs/crash-log.ts";
 import { temporaryFolder } from "../../kit/temporary-folder.ts";
+import { Recorder } from "../../scenarios/check/history-kit.ts";
 
 const crash = (member: string, endedAtMs: number) =>
   crashViolation(member, { status: { type: "code", code: 2 }, endedAtMs }, []);

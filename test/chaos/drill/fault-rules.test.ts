@@ -6,10 +6,10 @@ import { describe, expect, test } from "vitest";
 import { isPromised } from "../../../chaos/drill/faults/unpromised.ts";
 import { Cluster } from "../../../chaos/drill/members/cluster.ts";
 import { seededRandom } from "../../../chaos/member/random.ts";
-import { checkEffect } from "../../../scenarios/drive/fault-effect.ts";
-import { memberOfTarget } from "../../../scenarios/drive/fault-targets.ts";
-import type { PlannedFault } from "../../../scenarios/plan/faults.ts";
-import { at } from "../../../scenarios/plan/timeline.ts";
+import type { PlannedFault } from "../../../scenarios/plan/faults/faults.ts";
+import { at } from "../../../scenarios/plan/faults/timeline.ts";
+import { checkEffect } from "../../../scenarios/run/faults/fault-effect.ts";
+import { memberOfTarget } from "../../../scenarios/run/faults/fault-targets.ts";
 import { drillPlanOf, etcdTarget, ownTarget } from "./drill-plan.ts";
 
 describe("the check faults", () => {

@@ -3,8 +3,8 @@ import { expect, test } from "vitest";
 import { excuseFullDisk } from "../../../chaos/drill/observe/full-machine.ts";
 import { MemberLogs } from "../../../chaos/drill/observe/member-logs.ts";
 import { resultOf } from "../../../scenarios/check/verdict.ts";
-import { NodeLogs } from "../../../scenarios/drive/logs/node-logs.ts";
-import type { Ability } from "../../../scenarios/plan/abilities.ts";
+import type { Ability } from "../../../scenarios/plan/faults/abilities.ts";
+import { NodeLogs } from "../../../scenarios/run/logs/node-logs.ts";
 import { temporaryFolder } from "../../kit/temporary-folder.ts";
 
 const violated = (name: string) => resultOf(name, [{ rule: name, text: "wrong", calls: [], watches: [] }], 1, "");

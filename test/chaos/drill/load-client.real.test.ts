@@ -8,9 +8,9 @@ import { LoadClient } from "../../../chaos/drill/load/load-client.ts";
 import { type WatchReply, watchIdOf } from "../../../core/index.ts";
 import { startCluster } from "../../../index.ts";
 import { valueOfBytes, valueOfSize } from "../../../scenarios/history/large-values.ts";
-import { keyRangeOf, requestOf } from "../../../scenarios/session/convert.ts";
+import { keyRangeOf, requestOf } from "../../../scenarios/run/session/convert.ts";
 import { waitMsMax, waitUntil } from "../../kit/wait-until.ts";
-import { whyNoStockEtcd } from "../stock-etcd.ts";
+import { whyNoStockEtcd } from "../cluster/stock-etcd.ts";
 
 /** SIGSTOP reaches one thread first. Until that thread gets a processor, the others can still answer calls. */
 const hasStopped = (pid: number | undefined): boolean =>

@@ -12,7 +12,7 @@ import {
   unknownResult,
   type Violation,
 } from "../../../scenarios/check/verdict.ts";
-import { at } from "../../../scenarios/plan/timeline.ts";
+import { at } from "../../../scenarios/plan/faults/timeline.ts";
 
 const children: ChildProcess[] = [];
 afterEach(async () => {

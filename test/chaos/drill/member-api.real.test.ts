@@ -7,8 +7,8 @@ import { expect, onTestFinished, test } from "vitest";
 import { linkTo } from "../../../chaos/drill/exercise/member-link.ts";
 import { promiseOf } from "../../../chaos/drill/load/promises.ts";
 import { seededRandom } from "../../../chaos/member/random.ts";
-import { MemberApi, sessionOf } from "../../../scenarios/server/etcd/exercise/story/member-api.ts";
-import { CallFailed } from "../../../scenarios/server/etcd/exercise/story/outcomes.ts";
+import { MemberApi, sessionOf } from "../../../scenarios/targets/etcd/exercise/story/member-api.ts";
+import { CallFailed } from "../../../scenarios/targets/etcd/exercise/story/outcomes.ts";
 
 test("an HTTP request without an answer ends at its time limit, also after a garbage collection", async () => {
   setFlagsFromString("--expose-gc");

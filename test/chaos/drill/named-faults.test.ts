@@ -3,21 +3,21 @@
  */
 import { join } from "node:path";
 import { expect, test } from "vitest";
+import { fitDrill } from "../../../chaos/cli/drill/fit-drill.ts";
+import { planSourceOf } from "../../../chaos/cli/drill/plan-source.ts";
 import { type Ability, capabilitiesFrom, capabilitySummary } from "../../../chaos/drill/machine/abilities.ts";
 import { generateDrill } from "../../../chaos/drill/record/drill-plans.ts";
-import { fitDrill } from "../../../chaos/drill/search/fit-drill.ts";
-import { planSourceOf } from "../../../chaos/drill/search/plan-source.ts";
-import { parseTarget } from "../../../chaos/drill/targets/parse-target.ts";
-import type { Target } from "../../../chaos/drill/targets/target.ts";
-import { builtInScenario } from "../../../reports/files/scenario-file/built-in.ts";
-import { at, faults, type ScenarioOptions, scenario, workload } from "../../../scenarios/authoring/index.ts";
-import { writtenPlanOf } from "../../../scenarios/authoring/written-plan.ts";
+import type { Target } from "../../../chaos/drill/target.ts";
+import { parseTarget } from "../../../chaos/targets/parse-target.ts";
+import { builtInScenario } from "../../../reports/load/built-in.ts";
 import { scenarios as catalog } from "../../../scenarios/catalog/index.ts";
 import { namedFaultsOf } from "../../../scenarios/catalog/named-faults.ts";
-import { combined } from "../../../scenarios/catalog/search/combined.ts";
-import { tourScenarios } from "../../../scenarios/catalog/search/tour.ts";
-import { losesPower } from "../../../scenarios/drive/observed-effect.ts";
+import { combined } from "../../../scenarios/catalog/topics/combined.ts";
+import { tourScenarios } from "../../../scenarios/catalog/topics/tour.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
+import { losesPower } from "../../../scenarios/run/faults/observed-effect.ts";
+import { at, faults, type ScenarioOptions, scenario, workload } from "../../../scenarios/search/authoring/index.ts";
+import { writtenPlanOf } from "../../../scenarios/search/authoring/written-plan.ts";
 import { temporaryFolder } from "../../kit/temporary-folder.ts";
 
 function targetOf(text: string): Target {

@@ -3,10 +3,10 @@
  * progress last as long as a test may wait, and no lease of theirs expires.
  */
 import { generateDrill } from "../../../chaos/drill/record/drill-plans.ts";
-import { scenario } from "../../../scenarios/authoring/define-scenario.ts";
-import { workload } from "../../../scenarios/authoring/workload.ts";
-import type { PlannedFault } from "../../../scenarios/plan/faults.ts";
+import type { PlannedFault } from "../../../scenarios/plan/faults/faults.ts";
 import type { Plan, PlannedCall, PlannedMember } from "../../../scenarios/plan/plan.ts";
+import { scenario } from "../../../scenarios/search/authoring/define-scenario.ts";
+import { workload } from "../../../scenarios/search/authoring/workload.ts";
 import { waitMsMax } from "../../kit/wait-until.ts";
 
 /**

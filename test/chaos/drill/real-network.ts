@@ -11,7 +11,7 @@ import { freePorts } from "../../../chaos/cluster/link/free-ports.ts";
 import { silentLog } from "../../../chaos/member/log/log.ts";
 import { PeerNetwork, type PeerNetworkOptions } from "../../../chaos/member/network.ts";
 import { Port } from "../../../chaos/member/ports/port.ts";
-import { resetSocket } from "../../../chaos/program/proxy/reset-socket.ts";
+import { resetSocket } from "../../../chaos/targets/client/proxy/reset-socket.ts";
 import {
   clusterIdOf,
   decodePeerMessage,
@@ -22,8 +22,8 @@ import {
   type PeerMessage,
   termOf,
 } from "../../../core/index.ts";
-import type { NetworkSubject } from "../../contract/network.suite.ts";
 import { waitUntil } from "../../kit/wait-until.ts";
+import type { NetworkSubject } from "../member/contract/network.suite.ts";
 
 const cluster = clusterIdOf(77n);
 /** No test uses this term. */

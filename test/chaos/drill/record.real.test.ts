@@ -1,9 +1,9 @@
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test, vi } from "vitest";
-import { run as drill } from "../../../chaos/drill/commands/drill-command.ts";
+import { run as drill } from "../../../chaos/cli/drill/drill-command.ts";
 import { drillOne, OutputError } from "../../../chaos/drill/record/drill-plans.ts";
-import { probeMachine } from "../../../chaos/drill/targets/target.ts";
+import { probeMachine } from "../../../chaos/drill/target.ts";
 import { HistoryWriter } from "../../../reports/files/run-directory.ts";
 import { printedBy } from "../../kit/printed.ts";
 import { temporaryFolder } from "../../kit/temporary-folder.ts";

@@ -1,11 +1,16 @@
 import { expect, test } from "vitest";
 import { promiseOf } from "../../../chaos/drill/load/promises.ts";
 import { Auth } from "../../../core/wire/gen/etcdserverpb/rpc_pb.ts";
-import { atOnce, waitFor } from "../../../scenarios/drive/work.ts";
-import { withAuthentication } from "../../../scenarios/server/etcd/exercise/authentication.ts";
-import { Journal } from "../../../scenarios/server/etcd/exercise/story/journal.ts";
-import { CallFailed, Mismatch, Mismatches, Unsettled } from "../../../scenarios/server/etcd/exercise/story/outcomes.ts";
-import type { Story } from "../../../scenarios/server/etcd/exercise/story/story.ts";
+import { atOnce, waitFor } from "../../../scenarios/run/work.ts";
+import { withAuthentication } from "../../../scenarios/targets/etcd/exercise/authentication.ts";
+import { Journal } from "../../../scenarios/targets/etcd/exercise/story/journal.ts";
+import {
+  CallFailed,
+  Mismatch,
+  Mismatches,
+  Unsettled,
+} from "../../../scenarios/targets/etcd/exercise/story/outcomes.ts";
+import type { Story } from "../../../scenarios/targets/etcd/exercise/story/story.ts";
 
 const failing = (error: Error) => waitFor((_done, fail) => fail(error));
 const failure = new CallFailed("AuthDisable", "etcdserver: no leader");

@@ -6,15 +6,15 @@
 import { join } from "node:path";
 import { expect, onTestFinished, vi } from "vitest";
 import { Cluster } from "../../../chaos/drill/members/cluster.ts";
-import { probeMachine, type Target } from "../../../chaos/drill/targets/target.ts";
+import { probeMachine, type Target } from "../../../chaos/drill/target.ts";
 import { type DrillOptions, type DrillStage, runDrill } from "../../../chaos/drill/world/world.ts";
 import { seededRandom } from "../../../chaos/member/random.ts";
-import { PlanRunner } from "../../../scenarios/drive/plan-runner.ts";
 import type { FaultEvent, HistoryEvent, RoleEvent } from "../../../scenarios/history/history.ts";
-import type { PlannedFault } from "../../../scenarios/plan/faults.ts";
+import type { PlannedFault } from "../../../scenarios/plan/faults/faults.ts";
+import { at } from "../../../scenarios/plan/faults/timeline.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
-import { at } from "../../../scenarios/plan/timeline.ts";
-import type { RunResult } from "../../../scenarios/run.ts";
+import { PlanRunner } from "../../../scenarios/run/plan-runner.ts";
+import type { RunResult } from "../../../scenarios/verdict/run-result.ts";
 import { temporaryFolder } from "../../kit/temporary-folder.ts";
 import { waitMsMax, waitUntil } from "../../kit/wait-until.ts";
 

@@ -6,7 +6,7 @@ import { hashOfBackend } from "../../../chaos/member/backend/etcd-backend.ts";
 import { BackendHash } from "../../../chaos/member/services/backend-hash.ts";
 import { ClientGone } from "../../../chaos/member/services/client.ts";
 import { indexOf } from "../../../core/ids.ts";
-import { SimBackend } from "../../../sim/backend/backend.ts";
+import { SimBackend } from "../../../sim/scopes/backend/backend.ts";
 
 function setUp() {
   const backend = new SimBackend();

@@ -11,10 +11,10 @@ import { DurableRecord, endOfLog, readDurableRecord } from "../../../chaos/membe
 import { LogDisk, readSegments } from "../../../chaos/member/disk.ts";
 import { seededRandom } from "../../../chaos/member/random.ts";
 import { type Random, writeIdOf } from "../../../core/index.ts";
-import { type BackendSubject, backendSuite } from "../../contract/backend.suite.ts";
-import { type ClockSubject, clockSuite } from "../../contract/clock.suite.ts";
-import { type LogDiskSubject, logDiskSuite } from "../../contract/log-disk.suite.ts";
-import { randomSuite } from "../../contract/random.suite.ts";
+import { type BackendSubject, backendSuite } from "./contract/backend.suite.ts";
+import { type ClockSubject, clockSuite } from "./contract/clock.suite.ts";
+import { type LogDiskSubject, logDiskSuite } from "./contract/log-disk.suite.ts";
+import { randomSuite } from "./contract/random.suite.ts";
 
 const temporary = (): string => mkdtempSync(join(tmpdir(), "faultline-contract-"));
 const sleep = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));

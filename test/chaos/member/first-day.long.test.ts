@@ -11,7 +11,7 @@ import { readIdentity } from "../../../chaos/member/bootstrap/identity.ts";
 import { conversionOffer } from "../../../chaos/member/bootstrap/stock-directory.ts";
 import { printedBy } from "../../kit/printed.ts";
 import { type RealCluster, RealMember, startCluster } from "../../kit/real-members.ts";
-import { whyNoStockEtcd } from "../stock-etcd.ts";
+import { whyNoStockEtcd } from "../cluster/stock-etcd.ts";
 
 const ctl = (line: string) => printedBy(() => runEtcdctl(["--command-timeout=120s", ...line.split(" ")]));
 const utl = (line: string) => printedBy(() => runEtcdutl(line.split(" ")));

@@ -1,7 +1,7 @@
 /*
  * Far more requests than a normal client sends, against one member. Allowed requests are served, excess ones are
  * refused with a message, memory stays within its limits, and another client is served all the time. Nothing is timed;
- * test/lease/flood counts work instead.
+ * test/core/lease counts work instead.
  */
 import { connect, type Socket } from "node:net";
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from "vitest";

@@ -4,7 +4,7 @@
 import { expect, test } from "vitest";
 import { leaseIdOf } from "../../../core/ids.ts";
 import { keyCensus } from "../../../core/index.ts";
-import { SimBackend } from "../../../sim/backend/backend.ts";
+import { SimBackend } from "../../../sim/scopes/backend/backend.ts";
 import { TestMachine } from "../../kit/member-kit.ts";
 import { deleteOf, putOf } from "../../kit/requests.ts";
 

@@ -10,7 +10,7 @@ import { Install } from "../../../chaos/member/backend/install.ts";
 import { closeEnvironment } from "../../../chaos/member/backend/lmdb-environment.ts";
 import { type LmdbBackend, openBackend } from "../../../chaos/member/backend.ts";
 import { type BackendInstall, bytesOfText, emptyBytes, textOfBytes } from "../../../core/index.ts";
-import { SimRandom } from "../../../sim/random.ts";
+import { SimRandom } from "../../../sim/machine/random.ts";
 
 let directory = "";
 beforeEach(() => {

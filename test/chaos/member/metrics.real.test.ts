@@ -1,5 +1,5 @@
 /*
- * Values of metrics after known operations. test/compat/metrics.real.test.ts checks that none of etcd's metrics is missing.
+ * Values of metrics after known operations. test/chaos/member/compat/metrics.real.test.ts checks that none of etcd's metrics is missing.
  */
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { exposed, histogram, labelled, Tally } from "../../../chaos/member/metrics/exposition.ts";

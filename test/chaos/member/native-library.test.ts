@@ -2,7 +2,7 @@
  * A native library that does not work on this system is explained, with a remedy.
  */
 import { expect, test } from "vitest";
-import { nativeLibraryProblem } from "../../../reports/native-library.ts";
+import { nativeLibraryProblem } from "../../../reports/host/native-library.ts";
 
 test("a library that needs a newer system names the systems that have it", () => {
   const text =

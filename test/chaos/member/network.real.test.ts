@@ -17,10 +17,10 @@ import {
   type SnapshotChunk,
   termOf,
 } from "../../../core/index.ts";
-import { networkSuite } from "../../contract/network.suite.ts";
 import { answerTo, frameOf, greetingOf, uint32 } from "../../kit/peer-frames.ts";
 import { waitMsMax, waitUntil } from "../../kit/wait-until.ts";
 import { End, RealNetwork } from "../drill/real-network.ts";
+import { networkSuite } from "./contract/network.suite.ts";
 
 networkSuite({ name: "TCP links", open: () => new RealNetwork().open() });
 

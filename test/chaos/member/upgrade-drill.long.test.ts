@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { expect, onTestFinished, test } from "vitest";
 import { faultlineCommand } from "../../../chaos/cluster/programs.ts";
-import type { RunResult } from "../../../scenarios/run.ts";
+import type { RunResult } from "../../../scenarios/verdict/run-result.ts";
 import {
   type Cluster,
   firstAnswer,

@@ -8,11 +8,11 @@ import { expect, onTestFinished, test } from "vitest";
 import { ownProgram } from "../../../chaos/cluster/own-program.ts";
 import { seededRandom } from "../../../chaos/member/random.ts";
 import { RunbookRun } from "../../../chaos/runbook/run.ts";
+import { restoreSnapshot } from "../../../scenarios/catalog/runbooks/backup.ts";
+import { runbooks } from "../../../scenarios/catalog/runbooks/index.ts";
+import { loadPlan } from "../../../scenarios/catalog/runbooks/load.ts";
+import type { Runbook } from "../../../scenarios/catalog/runbooks/runbook.ts";
 import { ownMember } from "../../../scenarios/history/tested.ts";
-import { restoreSnapshot } from "../../../scenarios/runbooks/backup.ts";
-import { runbooks } from "../../../scenarios/runbooks/index.ts";
-import { loadPlan } from "../../../scenarios/runbooks/load.ts";
-import type { Runbook } from "../../../scenarios/runbooks/runbook.ts";
 import { passes, patience, runbookCommand } from "./command.ts";
 
 const onFaultline = runbooks.filter(({ program }) => program !== "etcd");

@@ -5,12 +5,12 @@ import { spawnSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { runbook as run } from "../../../entry/commands/real-commands.ts";
-import { runbooks } from "../../../scenarios/runbooks/index.ts";
-import { checkNoFailedRequest } from "../../../scenarios/runbooks/load.ts";
-import { isExpected, type Step } from "../../../scenarios/runbooks/runbook.ts";
-import { unitLines } from "../../../scenarios/runbooks/service-steps.ts";
-import { operatorSite } from "../../../scenarios/runbooks/site.ts";
+import { runbook as run } from "../../../chaos/cli/index.ts";
+import { runbooks } from "../../../scenarios/catalog/runbooks/index.ts";
+import { checkNoFailedRequest } from "../../../scenarios/catalog/runbooks/load.ts";
+import { isExpected, type Step } from "../../../scenarios/catalog/runbooks/runbook.ts";
+import { unitLines } from "../../../scenarios/catalog/runbooks/service-steps.ts";
+import { operatorSite } from "../../../scenarios/catalog/runbooks/site.ts";
 import { printedBy } from "../../kit/printed.ts";
 import { root } from "../../tidy/sources.ts";
 
@@ -19,7 +19,7 @@ const runbook = (...args: string[]) => printedBy(() => run(args));
 test("the list and the manual name every runbook", async () => {
   const names = runbooks.map(({ name }) => name);
   expect((await runbook()).stdout.match(/^\S+/gm)).toEqual(names);
-  const manual = readFileSync(join(root, "entry/manual/runbooks.md"), "utf8");
+  const manual = readFileSync(join(root, "docs/runbooks.md"), "utf8");
   expect(names.filter((name) => !manual.includes(`\`${name}\``))).toEqual([]);
 });
 

@@ -4,8 +4,8 @@
 
 import { describe, test } from "vitest";
 import { programNamed } from "../../../chaos/cluster/programs.ts";
-import { runbooks } from "../../../scenarios/runbooks/index.ts";
-import { whyNoStockEtcd } from "../stock-etcd.ts";
+import { runbooks } from "../../../scenarios/catalog/runbooks/index.ts";
+import { whyNoStockEtcd } from "../cluster/stock-etcd.ts";
 import { passes, patience } from "./command.ts";
 
 const onEtcd = runbooks.filter(({ ownMembersWhy }) => ownMembersWhy === undefined);

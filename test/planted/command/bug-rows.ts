@@ -1,7 +1,7 @@
 /*
  * The rows of `faultline list bugs`.
  */
-import type { Row } from "../../../sim/commands/list-command.ts";
+import type { Row } from "../../../sim/cli/list-command.ts";
 import { readBugs, readMemberBugs } from "./planted-bugs.ts";
 
 /** The note of a row is the test that shows its bug. */

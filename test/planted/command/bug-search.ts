@@ -4,11 +4,11 @@
 
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
-import { causeOf } from "../../../scenarios/findings/causes.ts";
 import type { AnyPlan } from "../../../scenarios/plan/any-plan.ts";
 import { serialisePlan } from "../../../scenarios/plan/plan-format.ts";
-import { type RunTask, runOnCore } from "../../../sim/campaign/worker.ts";
-import { scopes } from "../../../sim/scopes.ts";
+import { causeOf } from "../../../scenarios/verdict/signature/causes.ts";
+import { scopes } from "../../../sim/scopes/scopes.ts";
+import { type RunTask, runOnCore } from "../../../sim/search/worker.ts";
 import type { BugReport, ExhaustiveResult } from "./bugs-report.ts";
 import { checkout, type PlantedBug } from "./planted-bugs.ts";
 import { PlantedCopy } from "./planted-copy.ts";
@@ -101,7 +101,7 @@ export function writeBugReport(
   order: SearchOrder,
   { out, repeat }: { readonly out: string; readonly repeat: string },
 ): Promise<string> {
-  return PlantedCopy.using(bug, "sim/commands/replay-command.ts", async (copy) => {
+  return PlantedCopy.using(bug, "sim/cli/replay-command.ts", async (copy) => {
     writeFileSync(join(copy.path, "plan.json"), serialisePlan(plan));
     const shrinkS = String(Math.max(1, order.shrinkMs / 1_000));
     const flags = ["--json", "--out", resolve(out), "--shrink-s", shrinkS, "--repeat-as", repeat];
@@ -123,7 +123,7 @@ export async function exploreExhaustively(
 ): Promise<ExhaustiveResult> {
   const lines: (Omit<ExhaustiveResult, "found"> & { readonly verdict: string })[] = [];
   const args = ["--exhaustive", scenario, "--budget-s", `${budgetS}`, "--json"];
-  const { code, errors, wallMs } = await PlantedCopy.using(bug, "sim/commands/sim-command.ts", (copy) =>
+  const { code, errors, wallMs } = await PlantedCopy.using(bug, "sim/cli/sim-command.ts", (copy) =>
     copy.run(args, budgetS * 1_000 + graceMs, (line) => lines.push(JSON.parse(line))),
   );
   if (lines[0] === undefined)

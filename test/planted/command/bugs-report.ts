@@ -3,7 +3,7 @@
  */
 
 import type { ScopeName } from "../../../scenarios/plan/step-plan.ts";
-import { scopes } from "../../../sim/scopes.ts";
+import { scopes } from "../../../sim/scopes/scopes.ts";
 
 /** The object that `faultline bugs --json` prints for one bug. */
 export interface BugReport {

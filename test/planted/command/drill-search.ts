@@ -5,7 +5,7 @@
 
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, watch } from "node:fs";
 import { join } from "node:path";
-import type { RunSummary } from "../../../scenarios/run.ts";
+import type { RunSummary } from "../../../scenarios/verdict/run-result.ts";
 import { argumentsOf, endOf, type MemberSearch, type SearchedBug, startCommand } from "./member-command.ts";
 import { checkout, type PlantedBug } from "./planted-bugs.ts";
 

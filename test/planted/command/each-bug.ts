@@ -2,7 +2,7 @@
  * What the searches of `faultline bugs` share: they look up bugs by name, and search for several at a time.
  */
 import { messageOf } from "../../../core/text.ts";
-import { UsageError } from "../../../reports/exit-code.ts";
+import { UsageError } from "../../../reports/host/exit-code.ts";
 import { didYouMean } from "../../../scenarios/similar-names.ts";
 import { type PlantedBug, readBugs, readMemberBugs } from "./planted-bugs.ts";
 

@@ -3,8 +3,8 @@
  */
 
 import { join } from "node:path";
-import { exitCodes } from "../../../reports/exit-code.ts";
-import { replaceTextFile, requireWritableDirectory } from "../../../reports/files/output.ts";
+import { exitCodes } from "../../../reports/host/exit-code.ts";
+import { replaceTextFile, requireWritableDirectory } from "../../../reports/host/output.ts";
 import { searchByDrills } from "./drill-search.ts";
 import { bugsNamed, searchEach } from "./each-bug.ts";
 import type { MemberSearch, SearchedBug } from "./member-command.ts";

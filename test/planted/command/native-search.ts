@@ -4,9 +4,9 @@
  */
 import { rmSync } from "node:fs";
 import { join } from "node:path";
-import { exitCodes } from "../../../reports/exit-code.ts";
+import { exitCodes } from "../../../reports/host/exit-code.ts";
 import { nativeMemberTarget } from "../../../scenarios/history/tested.ts";
-import type { RunSummary } from "../../../scenarios/run.ts";
+import type { RunSummary } from "../../../scenarios/verdict/run-result.ts";
 import { argumentsOf, endOf, type MemberSearch, type SearchedBug, startCommand } from "./member-command.ts";
 import { checkout, type PlantedBug } from "./planted-bugs.ts";
 

@@ -8,8 +8,8 @@ import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { pathToFileURL } from "node:url";
 import type { Plugin } from "esbuild";
-import { bundleForBrowser, packScript } from "../../../sim/browser-bundle.ts";
-import { recordingPlugin } from "../../../sim/campaign/search/recording-plugin.ts";
+import { bundleForBrowser, packScript } from "../../../sim/scopes/browser-bundle.ts";
+import { recordingPlugin } from "../../../sim/search/guided/recording-plugin.ts";
 import { bundle, plantingPlugin } from "./bundle.ts";
 import { cleaningUp } from "./clean-ups.ts";
 import { checkout, type PlantedBug } from "./planted-bugs.ts";
@@ -33,7 +33,7 @@ const pageScripts = (bug: PlantedBug): Plugin => ({
   name: "page-scripts",
   setup: ({ onLoad }) =>
     onLoad({ filter: /\/reports\/page\/scripts\.ts$/ }, async () => {
-      const { script } = await bundleForBrowser(join(checkout, "sim/browser-worker.ts"), [plantingPlugin(bug)]);
+      const { script } = await bundleForBrowser(join(checkout, "sim/scopes/browser-worker.ts"), [plantingPlugin(bug)]);
       const built = pathToFileURL(join(checkout, "dist/reports/page/scripts.js")).href;
       const lines = [
         `export { pageScript } from ${JSON.stringify(built)};`,

@@ -6,7 +6,7 @@ import { writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { build, type Plugin } from "esbuild";
-import { bundledPackages, bundleForm, bundlePath } from "../../../reports/cli/bundles.ts";
+import { bundledPackages, bundleForm, bundlePath } from "../../../reports/host/bundles.ts";
 import { commonOptions, plantingPlugin } from "./bundle.ts";
 import { checkout, type PlantedBug } from "./planted-bugs.ts";
 import { PlantedCopy } from "./planted-copy.ts";
@@ -37,14 +37,14 @@ async function bundleMember(program: string, bug: PlantedBug): Promise<void> {
   await build({
     ...commonOptions,
     ...bundleForm,
-    entryPoints: [join(checkout, "chaos/etcd.ts")],
+    entryPoints: [join(checkout, "chaos/cli/etcd/etcd.ts")],
     outfile: bundlePath("etcd", folder),
     // The simulator shows the bundle in another folder, so it must not contain its own.
     banner: { js: `${bundleForm.banner.js} const bundleMeta = { url: __dirname + "/etcd.cjs", dirname: __dirname };` },
     define: { "import.meta": "bundleMeta" },
     plugins: [otherPackages, plantingPlugin(bug)],
   });
-  const loader = JSON.stringify(pathToFileURL(join(checkout, "dist/reports/cli/bundles.js")));
+  const loader = JSON.stringify(pathToFileURL(join(checkout, "dist/reports/host/bundles.js")));
   const lines = [
     'import { enableCompileCache } from "node:module";',
     `import { compileBundle } from ${loader};`,

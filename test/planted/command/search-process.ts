@@ -4,12 +4,12 @@
  */
 
 import type { AnyPlan } from "../../../scenarios/plan/any-plan.ts";
-import type { RunResult } from "../../../scenarios/run.ts";
-import { Pool } from "../../../sim/campaign/pool.ts";
-import { GuidedSearch, type SearchOptions } from "../../../sim/campaign/search/guided-search.ts";
-import { shrinkFailure } from "../../../sim/campaign/shrink-failure.ts";
-import type { RunTask } from "../../../sim/campaign/worker.ts";
-import type { RunMode } from "../../../sim/scope.ts";
+import type { RunResult } from "../../../scenarios/verdict/run-result.ts";
+import type { RunMode } from "../../../sim/scopes/scope.ts";
+import { GuidedSearch, type SearchOptions } from "../../../sim/search/guided/guided-search.ts";
+import { Pool } from "../../../sim/search/pool.ts";
+import { shrinkFailure } from "../../../sim/search/shrink-failure.ts";
+import type { RunTask } from "../../../sim/search/worker.ts";
 
 /** What `faultline bugs` asks of the program with the planted bug. */
 export interface SearchOrder {

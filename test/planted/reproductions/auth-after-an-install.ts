@@ -6,7 +6,7 @@ import { expect } from "vitest";
 import { AuthStore } from "../../../core/auth/auth-store.ts";
 import type { AuthChange } from "../../../core/auth/change.ts";
 import { defaultMemberConfig } from "../../../core/config.ts";
-import { SimBackend } from "../../../sim/backend/backend.ts";
+import { SimBackend } from "../../../sim/scopes/backend/backend.ts";
 import { permission, usersAndRoles } from "../../kit/auth.ts";
 
 export function reproduce(): void {

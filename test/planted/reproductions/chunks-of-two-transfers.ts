@@ -8,7 +8,7 @@ import { defaultMemberConfig } from "../../../core/config.ts";
 import { indexOf, memberIdOf, termOf } from "../../../core/ids.ts";
 import type { SnapshotChunk } from "../../../core/raft/message.ts";
 import { SnapshotInbox, SnapshotOutbox } from "../../../core/storage/snapshot.ts";
-import { SimBackend } from "../../../sim/backend/backend.ts";
+import { SimBackend } from "../../../sim/scopes/backend/backend.ts";
 
 const [sender, receiver] = [memberIdOf(1n), memberIdOf(2n)];
 

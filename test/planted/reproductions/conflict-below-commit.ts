@@ -4,7 +4,7 @@
 import { expect } from "vitest";
 import { indexOf, noIndex, noTerm, termOf } from "../../../core/ids.ts";
 import { RaftLog } from "../../../core/raft/log.ts";
-import { entry } from "../../storage/log-kit.ts";
+import { entry } from "../../core/storage/log-kit.ts";
 
 export function reproduce(): void {
   const log = new RaftLog({

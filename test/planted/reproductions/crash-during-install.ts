@@ -6,7 +6,7 @@ import { expect } from "vitest";
 import { defaultMemberConfig } from "../../../core/config.ts";
 import { createLog } from "../../../core/storage/log-store.ts";
 import { openLog } from "../../../core/storage/open-log.ts";
-import { base, entry, hardState, identity, MemoryDisk, recovered } from "../../storage/log-kit.ts";
+import { base, entry, hardState, identity, MemoryDisk, recovered } from "../../core/storage/log-kit.ts";
 
 export function reproduce(): void {
   const config = defaultMemberConfig;

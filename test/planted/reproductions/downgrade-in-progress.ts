@@ -4,7 +4,7 @@
 import { expect } from "vitest";
 import { ClusterVersion } from "../../../core/apply/cluster-version.ts";
 import { memberIdOf } from "../../../core/ids.ts";
-import { SimBackend } from "../../../sim/backend/backend.ts";
+import { SimBackend } from "../../../sim/scopes/backend/backend.ts";
 
 export function reproduce(): void {
   const cluster = new ClusterVersion(new SimBackend());

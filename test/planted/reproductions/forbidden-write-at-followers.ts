@@ -4,7 +4,7 @@
  */
 import { expect } from "vitest";
 import usersAndRoles from "../../../scenarios/catalog/auth/users-and-roles.ts";
-import { planOf, runPlan } from "../../../sim/cluster/runner.ts";
+import { planOf, runPlan } from "../../../sim/scopes/cluster/runner.ts";
 
 export function reproduce(): void {
   const plan = planOf(

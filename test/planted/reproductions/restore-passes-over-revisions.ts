@@ -8,7 +8,7 @@ import { expect } from "vitest";
 import { restoreState } from "../../../core/apply/restore.ts";
 import { StateMachine } from "../../../core/apply/state-machine.ts";
 import { defaultMemberConfig } from "../../../core/config.ts";
-import { SimBackend } from "../../../sim/backend/backend.ts";
+import { SimBackend } from "../../../sim/scopes/backend/backend.ts";
 import { memberRecord, TestMachine } from "../../kit/member-kit.ts";
 import { putOf } from "../../kit/requests.ts";
 

@@ -4,7 +4,7 @@
  * Source: etcd v3 API, Watch.
  */
 import { expect } from "vitest";
-import { create, stageOf, stream } from "../../watch/hub-kit.ts";
+import { create, stageOf, stream } from "../../core/watch/hub-kit.ts";
 
 export function reproduce(): void {
   const { hub, write, tick, taken } = stageOf({ watchRevisionsPerReplyMax: 2 });

@@ -3,7 +3,7 @@
  */
 import { expect } from "vitest";
 import { createLog } from "../../../core/storage/log-store.ts";
-import { entry, hardState, identity, MemoryDisk, recovered } from "../../storage/log-kit.ts";
+import { entry, hardState, identity, MemoryDisk, recovered } from "../../core/storage/log-kit.ts";
 
 export function reproduce(): void {
   const disk = new MemoryDisk(false);

@@ -70,7 +70,7 @@ async function search(bug: PlantedBug): Promise<{ isFound: boolean; detail: stri
 async function faultline(folder: string, args: readonly string[], limitS = Number.POSITIVE_INFINITY) {
   const [json, log] = [join(folder, `${args[0]}.jsonl`), join(folder, `${args[0]}.log`)];
   const files = [openSync(json, "w"), openSync(log, "w")];
-  const command = [join(checkout, "entry/bin/faultline.mjs"), ...args, "--json", "--out", join(folder, "out")];
+  const command = [join(checkout, "chaos/package/bin/faultline.mjs"), ...args, "--json", "--out", join(folder, "out")];
   const beforeS = cpuS();
   const child = spawn(process.execPath, command, { cwd: folder, stdio: ["ignore", ...files] });
   const meter = setInterval(() => {

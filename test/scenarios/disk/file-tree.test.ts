@@ -4,8 +4,8 @@ import type { FileContent } from "../../../scenarios/disk/file-content.ts";
 import { type FileNode, FileTree } from "../../../scenarios/disk/file-tree.ts";
 import type { LossRandom } from "../../../scenarios/disk/power-loss.ts";
 import type { FileSystemKind, LossKind } from "../../../scenarios/plan/hazards.ts";
-import { SimRandom } from "../../../sim/random.ts";
-import { logDiskSuite } from "../../contract/log-disk.suite.ts";
+import { SimRandom } from "../../../sim/machine/random.ts";
+import { logDiskSuite } from "../../chaos/member/contract/log-disk.suite.ts";
 
 /** The first random value of a power loss decides that it loses everything. */
 const worstCase = { below: () => 0 };

@@ -1,11 +1,11 @@
 /*
- * Small programs with one bad state each. test/sim/folder/litmus.long.test.ts runs most of them on a real ext4.
+ * Small programs with one bad state each. test/sim/targets/folder/litmus.long.test.ts runs most of them on a real ext4.
  */
 
 import { expect, test } from "vitest";
 import { crashClasses } from "../../../scenarios/plan/crash-state.ts";
 import { type FileSystemKind, fileSystemKinds } from "../../../scenarios/plan/hazards.ts";
-import { SimRandom } from "../../../sim/random.ts";
+import { SimRandom } from "../../../sim/machine/random.ts";
 import { SmallDisk } from "./small-disk.ts";
 
 /** The kindest file system that leaves the bad state, the calls, and the test for that state. */

@@ -12,7 +12,7 @@ import { type FileNode, FileTree, pathOf } from "../../../scenarios/disk/file-tr
 import { describeLoss } from "../../../scenarios/disk/power-loss.ts";
 import { losesNothing } from "../../../scenarios/plan/crash-state.ts";
 import { type FileSystemKind, fileSystemKinds, type LossKind, lossKinds } from "../../../scenarios/plan/hazards.ts";
-import { SimRandom } from "../../../sim/random.ts";
+import { SimRandom } from "../../../sim/machine/random.ts";
 import { forAll } from "../../kit/for-all.ts";
 import { repetitions } from "../../kit/repetitions.ts";
 

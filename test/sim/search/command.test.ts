@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
-import { loadBundled } from "../../../reports/cli/bundles.ts";
+import { loadBundled } from "../../../reports/host/bundles.ts";
 import { simulatorOfPage } from "../../../reports/page/document.ts";
 import { simulatorScript } from "../../../reports/page/scripts.ts";
 import { smallScopeNames } from "../../../scenarios/plan/step-plan.ts";
@@ -12,7 +12,7 @@ import { readBugs } from "../../planted/command/planted-bugs.ts";
 import { PlantedCopy } from "../../planted/command/planted-copy.ts";
 
 // Only the bundle records coverage points.
-const bundled = await loadBundled("sim", () => import("../../../sim/commands/index.ts"));
+const bundled = await loadBundled("sim", () => import("../../../sim/cli/index.ts"));
 
 async function faultline(typed: string) {
   const printed = await printedBy(() => runAmong(bundled, typed.split(" ")));
@@ -95,7 +95,7 @@ test.each(readBugs().filter(({ name }) => name === "range-end-is-included"))(
     const [out, known] = [temporaryFolder({}), temporaryFolder({})];
     const args = `--scope store --jobs 1 --shrink-s 280 --json --out ${out} --known ${known}`.split(" ");
     const runs: { verdict: string; run: string }[] = [];
-    const { code } = await PlantedCopy.using(bug, "sim/commands/sim-command.ts", (copy) =>
+    const { code } = await PlantedCopy.using(bug, "sim/cli/sim-command.ts", (copy) =>
       copy.run(args, 280_000, (line) => runs.push(JSON.parse(line))),
     );
     expect([code, runs.findIndex(({ verdict }) => verdict === "violated")]).toEqual([1, runs.length - 1]);

@@ -1,9 +1,9 @@
 import { expect, test } from "vitest";
 import { mergeCoverage, missedPoints } from "../../../reports/explain/campaign/coverage.ts";
-import { Corpus, type Recipe } from "../../../sim/campaign/search/corpus.ts";
-import { GuidedSearch, type SearchOptions } from "../../../sim/campaign/search/guided-search.ts";
-import { seedsOfShard, smallBatches } from "../../../sim/campaign/seed-batches.ts";
-import { SimRandom } from "../../../sim/random.ts";
+import { SimRandom } from "../../../sim/machine/random.ts";
+import { Corpus, type Recipe } from "../../../sim/search/guided/corpus.ts";
+import { GuidedSearch, type SearchOptions } from "../../../sim/search/guided/guided-search.ts";
+import { seedsOfShard, smallBatches } from "../../../sim/search/seed-batches.ts";
 
 const recipeOf = (seed: number): Recipe => ({ scope: "store", seed, variations: [] });
 const options: SearchOptions = { scopes: ["store"], firstSeed: 1, seedStep: 1, isGuided: true, inherited: [] };

@@ -2,8 +2,8 @@
  * When a pool starts its long runs.
  */
 import { expect, onTestFinished, test, vi } from "vitest";
-import { Pool } from "../../../sim/campaign/pool.ts";
-import { defaultMode } from "../../../sim/scope.ts";
+import { defaultMode } from "../../../sim/scopes/scope.ts";
+import { Pool } from "../../../sim/search/pool.ts";
 
 // The queue starts with eight batches. One thread waits for the caller, who may need it for the report of a run.
 test.each([

@@ -3,13 +3,13 @@
  */
 import { expect, test } from "vitest";
 import { type MemberConfig, memberConfigFields } from "../../../core/index.ts";
-import { builtInScenario } from "../../../reports/files/scenario-file/built-in.ts";
+import { builtInScenario } from "../../../reports/load/built-in.ts";
 import { checksOfSettings } from "../../../scenarios/check/of-plan.ts";
-import { planOf } from "../../../sim/cluster/runner.ts";
-import { generateSetup } from "../../../sim/raft/generate/setup.ts";
-import { SimRandom } from "../../../sim/random.ts";
-import { settingValues } from "../../../sim/server/plan.ts";
-import { smallLimits } from "../../../sim/store/plan.ts";
+import { SimRandom } from "../../../sim/machine/random.ts";
+import { planOf } from "../../../sim/scopes/cluster/runner.ts";
+import { generateSetup } from "../../../sim/scopes/raft/generate/setup.ts";
+import { settingValues } from "../../../sim/scopes/server/plan.ts";
+import { smallLimits } from "../../../sim/scopes/store/plan.ts";
 
 test("each setting of a member is varied by a small scope", () => {
   const ofRaft = Array.from({ length: 200 }, (_, seed) => generateSetup(new SimRandom(seed)).config);

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import { GuidedSearch } from "../../../sim/campaign/search/guided-search.ts";
-import { ScopeTurns } from "../../../sim/campaign/search/scope-turns.ts";
-import { pairOf } from "../../../sim/steps/feature-mix.ts";
+import { pairOf } from "../../../sim/scopes/steps/feature-mix.ts";
+import { GuidedSearch } from "../../../sim/search/guided/guided-search.ts";
+import { ScopeTurns } from "../../../sim/search/guided/scope-turns.ts";
 
 /** The runs of clusters in 2,000 turns. */
 function clusterRuns({ events, hasNews }: { readonly events: number; readonly hasNews: boolean }): number {

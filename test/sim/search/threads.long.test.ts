@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import { Pool } from "../../../sim/campaign/pool.ts";
-import { GuidedSearch, type SearchOptions } from "../../../sim/campaign/search/guided-search.ts";
-import { defaultMode } from "../../../sim/scope.ts";
+import { defaultMode } from "../../../sim/scopes/scope.ts";
+import { GuidedSearch, type SearchOptions } from "../../../sim/search/guided/guided-search.ts";
+import { Pool } from "../../../sim/search/pool.ts";
 
 const options: SearchOptions = { scopes: ["store"], firstSeed: 1, seedStep: 1, isGuided: true, inherited: [] };
 

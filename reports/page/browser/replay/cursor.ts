@@ -2,8 +2,8 @@
  * The events of a replayed run, and questions about a position in them: where the next stop is, which messages are in
  * flight, and which events came last.
  */
-import type { RunEvent } from "../../../diagram/events.ts";
-import { endedMessages, isDrawn, placeOf } from "../../../diagram/select.ts";
+import type { RunEvent } from "../../diagram/events.ts";
+import { endedMessages, isDrawn, placeOf } from "../../diagram/select.ts";
 
 /** Where the buttons stop, with the text of each choice. */
 export const stopTexts = {

@@ -3,8 +3,8 @@
  */
 import { roleText } from "../../../../scenarios/history/beliefs.ts";
 import type { Fact, MemberSnapshot } from "../../../../scenarios/history/trace.ts";
-import type { RunEvent } from "../../../diagram/events.ts";
-import { type Child, element, type Markup } from "../../../markup.ts";
+import { type Child, element, type Markup } from "../../../host/markup.ts";
+import type { RunEvent } from "../../diagram/events.ts";
 
 const messagesShownMax = 5;
 const progressTexts = { applied: "applied", committed: "committed", appended: "not committed" } as const;

@@ -4,9 +4,9 @@
 import type { TraceEvent } from "../../../../scenarios/history/trace.ts";
 import type { AnyPlan } from "../../../../scenarios/plan/any-plan.ts";
 import { planFileText } from "../../../../scenarios/plan/plan-format.ts";
-import type { ReplayedRun } from "../../../../scenarios/replay.ts";
-import { countText } from "../../../html.ts";
-import { type Child, element, type Markup } from "../../../markup.ts";
+import type { ReplayedRun } from "../../../../scenarios/verdict/replay-messages.ts";
+import { countText } from "../../../host/html.ts";
+import { type Child, element, type Markup } from "../../../host/markup.ts";
 import { dataAt, elementOf, fill } from "../dom.ts";
 import { type EditablePlan, editablePlanOf, type PlanPart } from "./plan-parts.ts";
 

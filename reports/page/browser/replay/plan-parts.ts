@@ -5,12 +5,12 @@
 
 import type { TraceEvent } from "../../../../scenarios/history/trace.ts";
 import { type AnyPlan, isStepPlan } from "../../../../scenarios/plan/any-plan.ts";
-import type { Fault } from "../../../../scenarios/plan/faults.ts";
+import type { Fault } from "../../../../scenarios/plan/faults/faults.ts";
 import type { Plan } from "../../../../scenarios/plan/plan.ts";
 import { plannedOperationText } from "../../../../scenarios/plan/planned-text.ts";
 import type { SmallScopeName, StepPlan } from "../../../../scenarios/plan/step-plan.ts";
-import type { ReplayedRun } from "../../../../scenarios/replay.ts";
-import { quoteKey } from "../../../../scenarios/workload/texts.ts";
+import type { ReplayedRun } from "../../../../scenarios/verdict/replay-messages.ts";
+import { quoteKey } from "../../../../scenarios/workloads/texts.ts";
 
 export interface PlanPart {
   readonly text: string;

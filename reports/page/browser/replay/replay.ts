@@ -4,12 +4,12 @@
  */
 import { messageOf } from "../../../../core/text.ts";
 import type { AnyPlan } from "../../../../scenarios/plan/any-plan.ts";
-import type { OfferedRun, ReplayedRun } from "../../../../scenarios/replay.ts";
-import { type RunEvent, runEventsOf } from "../../../diagram/events.ts";
-import { pictureOf, verdictHeading } from "../../../diagram/picture.ts";
+import type { OfferedRun, ReplayedRun } from "../../../../scenarios/verdict/replay-messages.ts";
 import { firstViolationOf } from "../../../explain/explanation.ts";
 import { shownHistoryOf } from "../../../explain/history/shown-history.ts";
-import { type Child, element } from "../../../markup.ts";
+import { type Child, element } from "../../../host/markup.ts";
+import { type RunEvent, runEventsOf } from "../../diagram/events.ts";
+import { pictureOf, verdictHeading } from "../../diagram/picture.ts";
 import { dataAt, elementOf, fill } from "../dom.ts";
 import { unpack } from "../unpack.ts";
 import { EventList } from "./cursor.ts";

@@ -3,7 +3,12 @@
  * not block the page.
  */
 import type { MemberSnapshot } from "../../../../scenarios/history/trace.ts";
-import type { ReplayedRun, ReplayOrder, SimulatorReply, SimulatorRequest } from "../../../../scenarios/replay.ts";
+import type {
+  ReplayedRun,
+  ReplayOrder,
+  SimulatorReply,
+  SimulatorRequest,
+} from "../../../../scenarios/verdict/replay-messages.ts";
 import { unpack } from "../unpack.ts";
 
 export class Simulator {

@@ -2,12 +2,13 @@
  * Moves through a replayed run: the slider and its buttons, the members at the current event, and a diagram of the events
  * that led to it.
  */
-import { diagramOf, whenOf } from "../../../diagram/diagram.ts";
-import type { RunEvent } from "../../../diagram/events.ts";
-import { placeOf } from "../../../diagram/select.ts";
-import { diagramSvg } from "../../../diagram/svg.ts";
-import { countText } from "../../../html.ts";
-import { type Child, element } from "../../../markup.ts";
+
+import { countText } from "../../../host/html.ts";
+import { type Child, element } from "../../../host/markup.ts";
+import { diagramOf, whenOf } from "../../diagram/diagram.ts";
+import type { RunEvent } from "../../diagram/events.ts";
+import { placeOf } from "../../diagram/select.ts";
+import { diagramSvg } from "../../diagram/svg.ts";
 import { dataAt, elementOf, fill } from "../dom.ts";
 import { EventList, type Filter, stopTexts } from "./cursor.ts";
 import { logLegend, memberCard } from "./member-cards.ts";

@@ -1,7 +1,7 @@
 /*
  * The two strips above the rows: the whole run with its calls and faults, and the time axis of the visible part.
  */
-import { historyTimeText } from "../../../html.ts";
+import { historyTimeText } from "../../../host/html.ts";
 import { type Colours, outcomeTones, type Painting, prepareCanvas } from "./canvas.ts";
 import type { PageData } from "./data.ts";
 import { leftPx, type View } from "./view.ts";

@@ -2,8 +2,8 @@
  * Finds the item at a position of the timeline, and writes its details as text. Nothing here is ever set as markup,
  * because keys and values may contain anything.
  */
-import { faultLabel, historyTimeText } from "../../../html.ts";
-import { type Child, element } from "../../../markup.ts";
+import { faultLabel, historyTimeText } from "../../../host/html.ts";
+import { type Child, element } from "../../../host/markup.ts";
 import { fill } from "../dom.ts";
 import { type Activity, spansWithin } from "./data.ts";
 import type { Layout } from "./rows.ts";

@@ -4,7 +4,7 @@
  */
 
 import { firstIndex } from "../../../../scenarios/binary-search.ts";
-import { faultLabel } from "../../../html.ts";
+import { faultLabel } from "../../../host/html.ts";
 import { drawTriangle, ticksOf } from "./axis.ts";
 import {
   type Colours,

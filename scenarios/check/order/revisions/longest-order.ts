@@ -9,7 +9,7 @@
 import { compileHistory } from "../../../history/compile-history.ts";
 import { kvText, operationText } from "../../../history/operation-text.ts";
 import { answerWrote, type CompactHistory, never, type Op } from "../../../history/operations.ts";
-import { quoteKey } from "../../../workload/texts.ts";
+import { quoteKey } from "../../../workloads/texts.ts";
 import { type CallText, type LongestOrder, orderShownMax, type Violation } from "../../verdict.ts";
 import { otherClient, ReplayStore } from "../replay-store.ts";
 import type { Order } from "../verify-order.ts";

@@ -6,7 +6,7 @@ import { programNamed } from "../../../../chaos/cluster/programs.ts";
 import { mountFuse } from "../../../../chaos/drill/disk/fuse/mount.ts";
 import { ServedDisks } from "../../../../chaos/drill/disk/served-disks.ts";
 import { rewriteDoubtful } from "../../../../chaos/member/disk.ts";
-import { SimRandom } from "../../../../sim/random.ts";
+import { SimRandom } from "../../../../sim/machine/random.ts";
 import { whyNoFuse } from "./why.ts";
 
 describe.skipIf(whyNoFuse !== undefined)(`a served disk ${whyNoFuse ?? ""}`, () => {

@@ -9,9 +9,9 @@ import { createInterface } from "node:readline";
 import { setTimeout as pause } from "node:timers/promises";
 import { ownProgram } from "../../../../chaos/cluster/own-program.ts";
 import { NamespaceLinks, peerPort } from "../../../../chaos/drill/link/namespace-links.ts";
-import { programTarget } from "../../../../chaos/drill/targets/program.ts";
-import { probeMachine } from "../../../../chaos/drill/targets/target.ts";
+import { probeMachine } from "../../../../chaos/drill/target.ts";
 import { seededRandom } from "../../../../chaos/member/random.ts";
+import { programTarget } from "../../../../chaos/targets/etcd/program.ts";
 import { waitUntil } from "../../../kit/wait-until.ts";
 
 /**

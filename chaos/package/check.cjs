@@ -1,0 +1,1 @@
+module.exports = require("../../dist/bundles/missing-if-faultline-was-not-built--install-its-packed-file/check.cjs");

@@ -1,0 +1,1 @@
+export * from "../../dist/bundles/missing-if-faultline-was-not-built--install-its-packed-file/index.js";

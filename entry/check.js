@@ -1,1 +1,0 @@
-export * from "../dist/bundles/missing-if-faultline-was-not-built--install-its-packed-file/check.js";

@@ -1,1 +1,0 @@
-module.exports = require("../dist/bundles/missing-if-faultline-was-not-built--install-its-packed-file/index.cjs");

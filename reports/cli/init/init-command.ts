@@ -1,0 +1,140 @@
+/*
+ * faultline init writes a first folder of test commands, a first store file, or a nodes file.
+ */
+
+import { closeSync, lstatSync, openSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import { dirname, join, normalize } from "node:path";
+import { namesStore } from "../../../scenarios/targets/store/store-name.ts";
+import { newCommand, runVerb } from "../../host/command.ts";
+import { faultlineLine } from "../../host/command-line.ts";
+import { exitCodes, UsageError } from "../../host/exit-code.ts";
+import { createDirectory, writingTo } from "../../host/output.ts";
+import { folderTemplate, inProcessTemplate, servicesTemplate, storeTemplate } from "./templates.ts";
+
+interface NewFile {
+  readonly path: string;
+  readonly text: string;
+  readonly mode: number;
+}
+
+/** The text of a nodes file, and the remarks that the command prints about it. */
+export interface NodesDraft {
+  readonly text: string;
+  readonly remarks: readonly { readonly label: string; readonly text: string }[];
+}
+
+/** Reads one host of a running cluster. */
+export type DiscoverNodes = (host: {
+  readonly login: string;
+  readonly unit: string | undefined;
+}) => Promise<NodesDraft>;
+
+interface InitFlags {
+  readonly inProcess?: boolean;
+  readonly services?: boolean;
+  readonly nodes?: string;
+  readonly unit?: string;
+}
+
+const examples = `
+Examples:
+  faultline init crash-test
+  faultline init --services visits
+  faultline init kv.ts
+  faultline init --in-process register
+  faultline init --nodes admin@etcd1 staging.yaml
+`;
+
+/** @param argv after the command @returns the exit code of the process */
+export function runInit(argv: readonly string[], discover: DiscoverNodes): Promise<number> {
+  const program = newCommand("faultline init")
+    .description("Writes a first crash test, test of services, store file or nodes file. It never overwrites a file.")
+    .argument("<NAME>", "a new or empty folder, or a new file that ends in .ts (with --nodes, in .yaml)")
+    .option("--services", "write a test of services, whose example needs Redis")
+    .option("--in-process", "write a folder with nodes in TypeScript, their store file and a test for vitest")
+    .option("--nodes <login>", "write the nodes file of your etcd cluster; it only reads this one host, over ssh")
+    .option("--unit <name>", "with --nodes: the unit, container or static pod, if the host runs several members")
+    .addHelpText("after", examples);
+  return runVerb(program, argv, (name: string, { services, inProcess, nodes: login, unit }: InitFlags) => {
+    if (inProcess && (services || login !== undefined))
+      throw new UsageError(
+        `--in-process and ${services ? "--services" : "--nodes"} write different examples; give only one`,
+      );
+    if (login === undefined) {
+      if (unit !== undefined) throw new UsageError("--unit applies only to a nodes file; add --nodes USER@HOST");
+      return init(name, services, inProcess);
+    }
+    if (services) throw new UsageError("--nodes writes a nodes file, and --services a folder; give only one");
+    return initNodes(name, () => discover({ login, unit }));
+  });
+}
+
+async function initNodes(path: string, draft: () => Promise<NodesDraft>): Promise<number> {
+  if (!/\.ya?ml$/.test(path))
+    throw new UsageError(`"${path}": the nodes file is in YAML; give a name such as staging.yaml`);
+  if (writingTo(path, () => lstatSync(path, { throwIfNoEntry: false })) !== undefined) throw existsAlready(path);
+  const { text, remarks } = await draft();
+  createAll([{ path, text, mode: 0o666 }]);
+  const next = faultlineLine(["drill", "leader-killed", "--target", `nodes:${path}`, "--dry-run"]);
+  const lines = [{ label: "wrote", text: path }, ...remarks, { label: "next", text: next }];
+  process.stdout.write(lines.map((line) => `${line.label.padEnd(9)}${line.text}\n`).join(""));
+  return exitCodes.passed;
+}
+
+const existsAlready = (name: string) => new UsageError(`${name} exists already: give another name, or move it aside`);
+
+function init(name: string, services: boolean | undefined, inProcess: boolean | undefined): number {
+  if (name === "") throw new UsageError("the name is empty: give one such as crash-test or kv.ts");
+  if (name.includes(":"))
+    throw new UsageError(`${name}: a colon begins the settings of --target; give a name without one`);
+  // Without a slash, a name such as redis would mean the built-in target.
+  const target = /^\.{0,2}\//.test(name) ? name : `./${name}`;
+  const isStore = namesStore(target);
+  if (isStore && services) throw new UsageError(`${name}: --services writes a folder; give a name such as visits`);
+  if (isStore && inProcess) throw new UsageError(`${name}: --in-process writes a folder; give a name such as register`);
+  if (isStore && !/\.m?ts$/.test(name))
+    throw new UsageError(`${name}: the first store file is a module in TypeScript; give a name that ends in .ts`);
+  const path = normalize(name);
+  const isFree = writingTo(name, () => {
+    const found = lstatSync(path, { throwIfNoEntry: false });
+    return found === undefined || (!isStore && found.isDirectory() && readdirSync(path).length === 0);
+  });
+  if (!isFree) throw existsAlready(name);
+  const files = isStore
+    ? [{ path, text: storeTemplate(), mode: 0o666 }]
+    : Object.entries(inProcess ? inProcessTemplate() : services ? servicesTemplate : folderTemplate).map(
+        ([file, text]) => ({
+          path: join(path, file),
+          text,
+          mode: text.startsWith("#!") ? 0o777 : 0o666,
+        }),
+      );
+  createAll(files);
+  const next = isStore
+    ? `fill in its three numbered parts, then run ${faultlineLine(["sim", "--search-runs", "10", "--target", target])}`
+    : inProcess
+      ? "npm install -D vitest fast-check && npx vitest run"
+      : faultlineLine(["sim", "--target", target]);
+  process.stdout.write(`${files.map((file) => `wrote    ${file.path}\n`).join("")}next     ${next}\n`);
+  return exitCodes.passed;
+}
+
+/** Creates all files or none. It renames nothing, because that would replace a file that has appeared meanwhile. */
+function createAll(files: readonly NewFile[]): void {
+  const created: { readonly path: string; readonly handle: number }[] = [];
+  try {
+    for (const { path, text, mode } of files) {
+      writingTo(path, () => {
+        createDirectory(dirname(path));
+        const handle = openSync(path, "wx", mode);
+        created.push({ path, handle });
+        writeFileSync(handle, text);
+      });
+    }
+  } catch (error) {
+    for (const { path } of created) rmSync(path);
+    throw error;
+  } finally {
+    for (const { handle } of created) closeSync(handle);
+  }
+}

@@ -1,0 +1,76 @@
+/*
+ * What a search adds for replicas that merge: wrong clocks, and the calls that show which write had seen which.
+ */
+
+import { isRepair, type PlannedFault } from "../../../plan/faults/faults.ts";
+import { at } from "../../../plan/faults/timeline.ts";
+import type { GenerationContext } from "../../../plan/scenario.ts";
+import { oneOf, someOf, upTo, withProbability } from "../../../random-values.ts";
+import { anyMember } from "../../../search/generate/swarm.ts";
+import { type OperationSource, uniqueValue } from "../../../search/generate/workload/source.ts";
+import { merges, type Offer } from "../../../workloads/workload.ts";
+import { jumpMs } from "./each-fault.ts";
+import { type Stage, several } from "./scene.ts";
+import type { Volley } from "./volleys.ts";
+
+/** Whether each node takes writes by itself, and merges them later. */
+export const hasReplicas = (store: Offer): boolean => merges(store) || store.hasEdits === true;
+
+/**
+ * Such replicas often order their writes by the wall clock. So in half of the runs one clock is wrong from some fault on.
+ */
+export function wrongClock(stage: Stage, faults: readonly PlannedFault[]): PlannedFault[] {
+  const random = stage.random.fork("wrongClock");
+  const byMs = oneOf(random, [-jumpMs, jumpMs]);
+  return someOf(
+    random,
+    faults.filter(({ fault }) => !isRepair(fault)),
+    random.below(2),
+  )
+    .map(({ atMs }) => at(atMs).clockJump(anyMember({ ...stage, random }), byMs))
+    .filter(({ fault }) => stage.allows(fault));
+}
+
+/** So many faults of a run get keys, and each gets so many. */
+const counts = { faults: 6, keys: 3 };
+
+/**
+ * "causal-convergence" orders two writes only if a read shows that the node of the second had the first, and a later write of
+ * the key hides a wrong winner. So each of these keys gets only a few turns, in which a node reads it and then writes it. The
+ * turns lie before, during and after one fault.
+ *
+ * @param unitMs the `failoverMs` of the store
+ */
+export function handovers(context: GenerationContext, unitMs: number): Volley[] {
+  const { members, safetyMs, faults = [] } = context;
+  const random = context.random.fork("handovers");
+  const harms = faults.filter(({ fault }) => !isRepair(fault));
+  const jumps = harms.filter(({ fault }) => fault.fault === "clockJump");
+  const moments = [...someOf(random, jumps, 2), ...someOf(random, harms, counts.faults)].slice(0, counts.faults);
+  const stepMs = (): number => upTo(random, unitMs, Math.max(1, unitMs >> 4));
+  return moments
+    .flatMap(({ atMs }) => several(counts.keys, () => atMs))
+    .flatMap((faultMs, position) => {
+      let atMs = faultMs + oneOf(random, [-stepMs(), 1]);
+      let home = random.below(members.length);
+      return Array.from({ length: oneOf(random, [2, 2, 3, 4]) }, (_, turn): Volley => {
+        const source = readThenWrite(`h${position}`, turn > 0 && withProbability(random, 20));
+        if (turn > 0) atMs += stepMs();
+        if (withProbability(random, 75))
+          home = (home + 1 + random.below(Math.max(1, members.length - 1))) % members.length;
+        return { fromMs: Math.min(atMs, safetyMs - 1), calls: 2, sources: [source], home, stays: true };
+      });
+    });
+}
+
+const readThenWrite = (key: string, deletes: boolean): OperationSource => ({
+  name: "handovers",
+  weight: 1,
+  begin() {
+    let calls = 0;
+    return (call) => {
+      if (calls++ === 0) return { op: "range", key };
+      return deletes ? { op: "deleteRange", key } : { op: "put", key, value: uniqueValue(call) };
+    };
+  },
+});

@@ -1,0 +1,246 @@
+/*
+ * `faultline replay` runs a plan again: completely, up to a given time, or twice side by side.
+ */
+
+import { existsSync, statSync } from "node:fs";
+import inspector from "node:inspector";
+import { join } from "node:path";
+import { Option } from "commander";
+import { isEmpty, noBudget } from "../../reports/campaign/budget.ts";
+import { linesOfFound } from "../../reports/campaign/ending.ts";
+import { defaultOut, flag, simulatedTargets, targetFlag } from "../../reports/campaign/flags.ts";
+import { isFailure } from "../../reports/campaign/run-list.ts";
+import { linesOfRun } from "../../reports/explain/run-text.ts";
+import { row, shown } from "../../reports/explain/screen.ts";
+import { exitCodeOfVerdict, jsonOfRun } from "../../reports/explain/verdict.ts";
+import { originalsIn } from "../../reports/files/known-failures.ts";
+import { readPlanFile } from "../../reports/files/plan-file.ts";
+import { summaryOf } from "../../reports/files/run-directory.ts";
+import { moveFailureAside, runNameOf } from "../../reports/files/run-path.ts";
+import { withAbortSignal } from "../../reports/host/abort-signal.ts";
+import { newCommand, Progress, runVerb, wholeNumber } from "../../reports/host/command.ts";
+import { faultlineLine } from "../../reports/host/command-line.ts";
+import { afterVerdict, exitCodes, UsageError } from "../../reports/host/exit-code.ts";
+import { isWithin, replaceTextFile } from "../../reports/host/output.ts";
+import { passes, verdictForCommand } from "../../scenarios/check/expected-violation.ts";
+import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
+import type { RunResult } from "../../scenarios/verdict/run-result.ts";
+import type { RunMode } from "../scopes/scope.ts";
+import { runKeptPlan } from "../search/further-schedules.ts";
+import {
+  digestAt,
+  noteOnDigest,
+  noteOnDrill,
+  noteOnShrunk,
+  readPlan,
+  simulatedPlanAt,
+  withRecordedCause,
+} from "../search/read-plan.ts";
+import { readWithRecordedBuilds } from "../search/recorded-builds.ts";
+import { warnOfWithoutInvariants, withPresentBuilds } from "../targets/guest-targets.ts";
+import { scopeOf } from "../targets/scope-of-plan.ts";
+import { isGuestPlan } from "../world/target.ts";
+import { shrinkLimitsOf } from "./choose-campaign.ts";
+import { type InspectionFlags, inspectionOf, usesInspector } from "./replay-inspection.ts";
+import { awaitDebugger } from "./script-debugger.ts";
+import { explainRun, replayLine, shrinkSDefault, worldLineOf, writeRun } from "./write-run-command.ts";
+
+/** The content of `--result-file`. */
+export interface ReplayResult {
+  readonly run: Omit<RunResult, "plan">;
+  /** Undefined if the run was not kept. */
+  readonly directory: string | undefined;
+}
+
+interface Flags extends InspectionFlags {
+  readonly target?: string;
+  readonly build?: "current" | "recorded";
+  readonly verify?: true;
+  readonly withoutInvariants?: true;
+  readonly shrinkS?: number;
+  readonly shrinkRuns?: number;
+  readonly shrink: boolean;
+  readonly verbose?: true;
+  readonly json?: true;
+  /** For `faultline bugs`: a plain replay would run without the planted bug. */
+  readonly repeatAs?: string;
+  /** For the library, which needs the whole run also if it holds. */
+  readonly resultFile?: string;
+  /** It is only read to name the right command. */
+  readonly seed?: number;
+}
+
+export function run(argv: readonly string[]): Promise<number> {
+  const program = newCommand("faultline replay")
+    .description(
+      "Runs a plan again. If it shows no failure and differs from its recorded run, further schedules of it follow. Exits with 1 when a check is violated or, with --verify, when two runs differ. With --until-ms, exit code 0 does not mean that the run holds.",
+    )
+    .argument("<path>", "a plan file, or the directory of a run")
+    .addOption(flag("--verify"))
+    .option(
+      "--until-ms <n>",
+      "stop at this simulated time, and print the last events and the state of each node",
+      wholeNumber({ min: 0, max: 2 ** 40 }),
+    )
+    .option(
+      "--goroutines <node>",
+      "with --until-ms: also print the goroutine stacks of this node, if it runs as WebAssembly",
+    )
+    .option(
+      "--debug [node]",
+      "with inProcess: wait for a JavaScript debugger; with a native node and --until-ms: write its core files, for gdb or Delve",
+    )
+    .option(
+      "--attach",
+      "with --debug: keep the node's processes stopped until Ctrl-C, so that a debugger can attach to them",
+    )
+    .option(
+      "--files <dir>",
+      "write the files of each node to this new directory, as they are at --until-ms; for a folder of test commands, the default is the moment after the last fault",
+    )
+    .addOption(flag("--build"))
+    .addOption(targetFlag(simulatedTargets, "(default: that of the plan)"))
+    .option("--trace", "print every event before the verdict")
+    .addOption(flag("--without-invariants").hideHelp())
+    .addOption(
+      flag("--shrink-s", `(default: 0, or ${shrinkSDefault} for a plan that tests only one part of Faultline's core)`),
+    )
+    .addOption(flag("--shrink-runs"))
+    .addOption(flag("--no-shrink"))
+    .addOption(flag("--out", "it gets the run if it fails").default(defaultOut))
+    .addOption(flag("--verbose"))
+    .addOption(flag("--json"))
+    .addOption(Object.assign(flag("--seed"), { description: "" }).hideHelp())
+    .addOption(new Option("--repeat-as <command>").hideHelp())
+    .addOption(new Option("--result-file <file>").hideHelp());
+  return runVerb(program, argv, replay);
+}
+
+async function replay(path: string, flags: Flags): Promise<number> {
+  if (flags.seed !== undefined) {
+    const target = flags.target === undefined ? [] : ["--target", flags.target];
+    const command = faultlineLine([
+      "sim",
+      existsSync(path) ? "SCENARIO" : path,
+      "--seed",
+      String(flags.seed),
+      ...target,
+    ]);
+    throw new UsageError(`--seed: replay runs a saved plan, which has its own seed. To repeat a seed, run: ${command}`);
+  }
+  const plan = await planAt(path, flags);
+  if (isGuestPlan(plan)) warnOfWithoutInvariants(flags);
+  const mode = { verify: flags.verify === true, invariants: flags.withoutInvariants !== true };
+  const inspect = inspectionOf(plan, flags, mode);
+  process.stderr.write(`${worldLineOf(plan)}\n`);
+  if (usesInspector(plan, flags)) awaitDebugger();
+  const code = await inspect?.();
+  // The breakpoints must stop only one run.
+  if (code !== undefined) inspector.close();
+  if (code === exitCodes.interrupted) return code;
+  if (flags.untilMs === undefined) return replayWhole(path, plan, flags, mode);
+  // The trace of Faultline's core has checked its invariants. After --attach, the user has asked for the end.
+  if (!isGuestPlan(plan) || flags.attach) return code ?? exitCodes.passed;
+  return checkUntil(path, plan, flags, mode);
+}
+
+async function planAt(path: string, { build, target }: Flags): Promise<AnyPlan> {
+  const given = readPlan(path);
+  return build === "recorded"
+    ? readWithRecordedBuilds(path)
+    : withPresentBuilds(given, target, readPlanFile(path).recorded.projectFiles);
+}
+
+/** A run that is stopped can show a violation, but it cannot hold. */
+async function checkUntil(path: string, plan: AnyPlan, flags: Flags, mode: RunMode): Promise<number> {
+  const run = await scopeOf(plan).run(plan, { ...mode, untilMs: flags.untilMs });
+  if (verdictForCommand(run) !== "violated") {
+    process.stderr.write("note     no violation so far; a replay without --until-ms gives the verdict\n");
+    return exitCodes.passed;
+  }
+  const lines = linesOfRun({ ...run, repeat: repeatOf(path, flags, mode) }, undefined);
+  new Progress().print(shown(lines, flags.verbose));
+  return exitCodes.failed;
+}
+
+const repeatOf = (path: string, { repeatAs, target, build }: Flags, mode: RunMode): string =>
+  repeatAs ?? `${replayLine(path, mode, target)}${build === "recorded" ? " --build recorded" : ""}`;
+
+async function replayWhole(given: string, smallest: AnyPlan, flags: Flags, mode: RunMode): Promise<number> {
+  const progress = new Progress();
+  const { path, plan, ran } = await runWithOriginals(given, smallest, { flags, mode, progress });
+  const usual = join(flags.out, `${runNameOf(ran)}-replay`);
+  // The report of this replay must not replace the files that it has read.
+  const directory = isWithin(path, usual) ? `${usual}-2` : usual;
+  const isOwnSchedule = ran.schedules === undefined || !isFailure(ran);
+  const result = { ...withRecordedCause(ran, path), repeat: repeatOf(path, flags, mode) };
+  const verdict = verdictForCommand(result);
+  const agreement = result.checks.find((check) => check.name === "repeatable" && check.verdict === "holds");
+  // A further schedule has another digest by design, and `--verify` changes that of Faultline's core.
+  const isComparable = flags.target === undefined && isOwnSchedule && (isGuestPlan(plan) || !flags.verify);
+  const difference = isComparable ? noteOnDigest(path, result) : undefined;
+  const notes = [agreement?.detail, noteOnDrill(path, plan), difference, noteOnShrunk(path, result)].flatMap((note) =>
+    row("note", note),
+  );
+  // Only the new directory has the plan of a further schedule, which --trace and --debug need.
+  const kept = isOwnSchedule ? result : { ...result, repeat: repeatOf(directory, flags, mode) };
+  const summary =
+    result.verdict === "holds"
+      ? undefined
+      : await afterVerdict(verdict, () => keepRun(directory, kept, { flags, mode, progress }));
+  const place = summary && directory;
+  progress.print(shown(linesOfRun({ ...result, ...summary }, place, { notes }), flags.verbose));
+  if (flags.json) process.stdout.write(`${JSON.stringify(jsonOfRun(result, place))}\n`);
+  if (flags.resultFile !== undefined) {
+    const replayed: ReplayResult = { run: { ...summaryOf(result), history: result.history }, directory: place };
+    replaceTextFile(flags.resultFile, JSON.stringify(replayed));
+  }
+  return exitCodeOfVerdict(verdict);
+}
+
+interface Replay {
+  readonly flags: Flags;
+  readonly mode: RunMode;
+  readonly progress: Progress;
+}
+
+/** The directory of a known failure also has plans from before shrinking. Returns the first plan that fails, or else the given one. */
+async function runWithOriginals(path: string, plan: AnyPlan, replay: Replay) {
+  const ran = await runPlan(path, plan, replay);
+  const goesOn = !isFailure(ran) && !usesInspector(plan, replay.flags) && statSync(path).isDirectory();
+  let { schedules = 1 } = ran;
+  for (const file of goesOn ? originalsIn(path) : []) {
+    const original = await planAt(file, replay.flags);
+    const other = await runPlan(file, original, replay);
+    if (isFailure(other)) return { path: file, plan: original, ran: other };
+    schedules += other.schedules ?? 1;
+  }
+  return { path, plan, ran: schedules === 1 ? ran : { ...ran, schedules } };
+}
+
+async function runPlan(path: string, plan: AnyPlan, { flags, mode, progress }: Replay): Promise<RunResult<AnyPlan>> {
+  const runOne = async (each: AnyPlan) => scopeOf(each).run(each, mode);
+  progress.show("running the plan");
+  if (usesInspector(plan, flags)) return runOne(plan).finally(() => inspector.close());
+  const onSchedule = (number: number): void =>
+    progress.show(`no failure so far; trying schedule ${number} of the plan`);
+  const { otherMachine } = readPlanFile(path);
+  return runKeptPlan<never>(plan, runOne, {
+    digest: digestAt(path),
+    simulated: simulatedPlanAt(path),
+    otherMachine,
+    onSchedule,
+  });
+}
+
+/** Shrinks and explains a run that does not hold. Ctrl-C only ends that work, so the verdict still decides the exit code. */
+function keepRun(directory: string, run: RunResult<AnyPlan>, { flags, mode, progress }: Replay) {
+  // A cluster takes seconds to shrink, which would slow down each attempt to fix a bug.
+  const isShrunk = scopeOf(run.plan).isSmall || (flags.shrinkS ?? flags.shrinkRuns) !== undefined;
+  const budget = isShrunk && !passes(run) ? shrinkLimitsOf(flags).cause : noBudget;
+  return withAbortSignal((signal) => {
+    moveFailureAside(directory, run);
+    if (!isEmpty(budget)) progress.print(shown(linesOfFound({ summary: writeRun(directory, run), directory })));
+    return explainRun(directory, run, { mode, budget, progress, signal, repeat: flags.repeatAs });
+  });
+}

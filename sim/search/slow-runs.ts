@@ -1,0 +1,101 @@
+/*
+ * Follows the slow runs of a pool. Their threads report once a second, so that a user can tell a slow run from a hang.
+ * Ctrl-C ends a thread at once, so the reports also carry the logs.
+ */
+import { join } from "node:path";
+import { isDeepStrictEqual } from "node:util";
+import { parentPort, threadId } from "node:worker_threads";
+import { assert } from "../../core/index.ts";
+import { fileNameOf, RunDirectory } from "../../reports/files/run-directory.ts";
+import { secondsText } from "../../reports/host/html.ts";
+import type { TraceEvent } from "../../scenarios/history/trace.ts";
+import type { Plan } from "../../scenarios/plan/plan.ts";
+import type { RunPosition, RunProgress } from "../world/run-log.ts";
+
+/** A message of a thread. */
+export type SlowRunReport = { readonly threadId: number } & (
+  | { readonly type: "begun"; readonly plan: Plan; readonly progress: RunProgress }
+  | { readonly type: "advanced"; readonly progress: RunProgress }
+  | { readonly type: "ended" }
+);
+
+/** Runs the work on a worker thread, and sends its progress to the pool. */
+export async function reportingProgress<Result>(
+  plan: Plan,
+  work: (onProgress: (progress: RunProgress) => void) => Promise<Result>,
+): Promise<Result> {
+  const send = (report: SlowRunReport): void => parentPort?.postMessage(report);
+  let hasBegun = false;
+  try {
+    return await work((progress) => {
+      send(hasBegun ? { type: "advanced", threadId, progress } : { type: "begun", threadId, plan, progress });
+      hasBegun = true;
+    });
+  } finally {
+    if (hasBegun) send({ type: "ended", threadId });
+  }
+}
+
+interface SlowRun {
+  readonly plan: Plan;
+  readonly lines: (readonly TraceEvent[])[];
+  position: RunPosition;
+}
+
+const phaseTexts: { readonly [Phase in RunPosition["phase"]]: string } = {
+  start: "starts its nodes",
+  safety: "runs the test",
+  liveness: "waits for recovery",
+  final: "makes its final reads",
+  inspection: "is checked for idle work and leaks",
+};
+
+/** The runs that have reported and have not ended. */
+export class SlowRuns {
+  /** By thread, the oldest first. */
+  readonly #runs = new Map<number, SlowRun>();
+
+  readonly note = (report: SlowRunReport): void => {
+    if (report.type === "ended") {
+      this.#runs.delete(report.threadId);
+      return;
+    }
+    const { lines, remark, ...position } = report.progress;
+    // A terminal may show a line of progress, which the remark replaces.
+    if (remark !== undefined) process.stderr.write(`${process.stderr.isTTY ? "\r\x1b[K" : ""}${remark}\n`);
+    if (report.type === "begun") this.#runs.set(report.threadId, { plan: report.plan, lines: [], position });
+    const run = this.#runs.get(report.threadId);
+    assert(run !== undefined, "a run begins before it advances");
+    run.position = position;
+    run.lines.push(lines);
+  };
+
+  /** Describes the oldest run, for a progress line. Undefined if no run is slow. */
+  readonly activity = (): string | undefined => {
+    const [run] = this.#runs.values();
+    if (run === undefined) return undefined;
+    const { atMs, phase, busy } = run.position;
+    const act = busy && (phase === "start" ? `starts ${busy}` : `${phaseTexts[phase]}, where ${busy} is busy`);
+    return `seed ${run.plan.seed} is at ${secondsText(atMs)} of simulated time, and ${act ?? phaseTexts[phase]}`;
+  };
+
+  /** The log lines so far. */
+  get lines(): readonly TraceEvent[] {
+    return [...this.#runs.values()].flatMap(({ lines }) => lines.flat());
+  }
+
+  /** Undefined if that plan does not run, or has not reported yet. */
+  runOf(plan: Plan): SlowRun | undefined {
+    return [...this.#runs.values()].find((run) => isDeepStrictEqual(run.plan, plan));
+  }
+
+  /** Writes the plan and the logs of each run below `out`. @returns a line for each directory */
+  write(out: string): string[] {
+    const byName = new Map([...this.#runs.values()].map((run) => [`${run.plan.scenario}-${run.plan.seed}`, run]));
+    return [...byName].map(([name, { plan, lines, position }]) => {
+      const path = join(out, fileNameOf(`${name}-interrupted`));
+      RunDirectory.create(path, plan).writeLogs(lines.flat());
+      return `logs     ${path} has the plan of an interrupted run, and its logs up to ${secondsText(position.atMs)}`;
+    });
+  }
+}

@@ -1,0 +1,260 @@
+/*
+ * Provides the server that `--target` or a plan names.
+ */
+
+import { existsSync } from "node:fs";
+import { isAbsolute } from "node:path";
+import { namesFolder } from "../../reports/campaign/flags.ts";
+import { ownBuildFiles } from "../../reports/host/bundles.ts";
+import { UsageError } from "../../reports/host/exit-code.ts";
+import { presentTargetOf } from "../../reports/load/compile-store.ts";
+import { parseFolderTarget } from "../../reports/load/folder-target.ts";
+import { type FindCertificates, readTestFolder } from "../../reports/load/test-folder.ts";
+import { type AnyPlan, isStepPlan } from "../../scenarios/plan/any-plan.ts";
+import type { Plan, PlannedFolder, PlannedStore } from "../../scenarios/plan/plan.ts";
+import type { TestFolder } from "../../scenarios/targets/folder/folder.ts";
+import { clientsOf, placesOf, testMachine, victimsOf } from "../../scenarios/targets/folder/folder.ts";
+import { readSettings } from "../../scenarios/targets/folder/settings.ts";
+import { namesStore } from "../../scenarios/targets/store/store-name.ts";
+import { whyNoNativeGuests } from "../linux/support.ts";
+import { afterTrial, type GuestPlan, type GuestTarget, isGuestPlan, nativeOf } from "../world/target.ts";
+import { buildEtcds, buildsOfTarget, etcdSourcesOf } from "./etcd/etcd-builds.ts";
+import { nativeMembers, presentBuildOf } from "./etcd/native-members.ts";
+import { readComposeFolder } from "./folder/compose/compose-folder.ts";
+import { withImageDates } from "./folder/container/image-dates.ts";
+import { afterNewerFiles, followsRealDate, startOf } from "./folder/dates.ts";
+import { fileOrderAround } from "./folder/file-order.ts";
+import { keptFolder, targetOfFolder } from "./folder/subject.ts";
+import { adviceOnArchitecture, differencesOf } from "./other-system.ts";
+import { findCertificates } from "./store/certificates.ts";
+import type { GuestKind } from "./store/store-guests.ts";
+import { storeTargetOf } from "./store/store-target.ts";
+import { subjectOf } from "./subject-of.ts";
+
+/** False for Faultline's own core. @throws UsageError */
+export const namesGuest = (target = "faultline"): boolean =>
+  namesFolder(target) || namesStore(target) || nativeMembers.has(target) || etcdSourcesOf(target).length > 0;
+
+/** Call it for a target other than Faultline's core. */
+export function warnOfWithoutInvariants(flags: { readonly withoutInvariants?: true }): void {
+  if (flags.withoutInvariants)
+    process.stderr.write("faultline: --without-invariants applies only to Faultline's own core: leave it out\n");
+}
+
+const otherUses = {
+  wasm: "etcd@RELEASE always runs as WebAssembly",
+  process: "it is for a store file with inProcess",
+  native: "--target etcd runs a binary natively",
+} satisfies Record<GuestKind, string>;
+
+/** Returns undefined for Faultline's own core. @throws UsageError */
+export async function guestOfTarget(target = "faultline", kind?: GuestKind): Promise<GuestTarget | undefined> {
+  if (namesFolder(target)) return folderTargetOf(target, kind);
+  if (namesStore(target)) return storeTargetOf(target, kind);
+  const nativeBuild = nativeMembers.get(target);
+  if (nativeBuild !== undefined && (kind ?? "native") === "native") return { builds: [nativeBuild()] };
+  if (kind !== undefined) {
+    throw new UsageError(`--guest ${kind} does not apply to --target ${target}: leave it out; ${otherUses[kind]}`);
+  }
+  const builds = await buildsOfTarget(target);
+  return builds && { builds };
+}
+
+async function folderTargetOf(target: string, kind?: GuestKind): Promise<GuestTarget> {
+  const { compose, ...parsed } = parseFolderTarget(target);
+  const lack = (kind ?? "native") === "native" ? whyNoNativeGuests() : `--guest ${kind} is given; leave it out`;
+  if (lack !== undefined) throw new UsageError(`the commands of ${target} must run as native guests, but ${lack}`);
+  const find: FindCertificates = (paths, contents) => findCertificates(paths, contents, Date.now());
+  const read = compose
+    ? withImageDates(await readComposeFolder(target, { ...parsed, compose }, find), Date.now())
+    : readTestFolder(target, find);
+  const folder = withDateOfEnvironment(read);
+  const clients = clientsOf(folder).filter((name) => name !== testMachine);
+  if (clients.length > 0)
+    process.stderr.write(
+      `clients  the commands run in ${clients.join(", ")}, where faults hit only their connections\n`,
+    );
+  const servers = victimsOf(folder).filter((name) => [...placesOf(folder).values()].some((it) => it.service === name));
+  if (servers.length > 0 && !folder.isSuite)
+    process.stderr.write(
+      `clients  commands run in ${servers.join(", ")}, where faults end them too; keep their records in /notes\n`,
+    );
+  const { wallMs, reason } = startOf(folder, Date.now());
+  if (wallMs !== undefined && reason !== undefined) {
+    const day = new Date(wallMs).toISOString().slice(0, 10);
+    process.stderr.write(`date     new plans begin on ${day}, ${reason}; the setting date chooses another day\n`);
+  }
+  const fileOrder = folder.project && fileOrderAround(folder.path);
+  if (folder.project !== undefined && fileOrder === undefined)
+    process.stderr.write(
+      "warning  the project has too many files to compare their times, so make rebuilds nothing; build before the test\n",
+    );
+  return targetOfFolder({ ...folder, wallMs, fileOrder, buildFiles: ownBuildFiles() });
+}
+
+/** FAULTLINE_DATE applies to the folders that would follow the real date. @throws UsageError */
+function withDateOfEnvironment(folder: TestFolder): TestFolder {
+  const date = process.env["FAULTLINE_DATE"];
+  if (!date || !followsRealDate(folder)) return folder;
+  const read = readSettings({ date }, []);
+  if ("problem" in read) throw new UsageError(`FAULTLINE_DATE: ${read.problem}`);
+  const { dateMs } = read;
+  return { ...folder, ...(dateMs !== undefined && { dateMs }) };
+}
+
+/**
+ * Returns the plan with builds that exist on this machine. A hash changes with a working tree, and with Faultline's
+ * additions to Go.
+ *
+ * @param target replaces the programs of the plan
+ * @param used the files that the recorded run has read
+ */
+export async function withPresentBuilds(plan: AnyPlan, target?: string, used?: Plan["projectFiles"]): Promise<AnyPlan> {
+  const present = await withPresentPrograms(plan, target);
+  if (!isGuestPlan(present) || present.folder === undefined) return present;
+  const dated = afterNewerFiles(present, keptFolder(present.folder), used);
+  if (dated !== present)
+    process.stderr.write("date     your files are newer than the plan, so its run begins after them\n");
+  return dated;
+}
+
+/**
+ * Returns a plan whose simulator has the same faults as that of the recorded one, and whose target is loaded. An earlier
+ * store file or folder is not, so the result is undefined if `--target` has replaced it by another kind of target.
+ */
+export function withAbilitiesOf(recorded: Plan, present: Plan): Plan | undefined {
+  if (recorded.folder !== undefined) return present.folder && present;
+  if (recorded.store === undefined) return recorded;
+  return present.store !== undefined && present.store.inProcess === recorded.store.inProcess ? present : undefined;
+}
+
+/** A user who asks for native guests accepts the loss of checks, also for the plans of an earlier fallback. */
+export function withoutNeed(plan: AnyPlan): AnyPlan {
+  if (!isGuestPlan(plan) || plan.store === undefined) return plan;
+  const { need: _accepted, ...store } = plan.store;
+  return { ...plan, store };
+}
+
+async function withPresentPrograms(plan: AnyPlan, target: string | undefined): Promise<AnyPlan> {
+  const advice = adviceOnArchitecture(plan);
+  if (advice !== undefined) process.stderr.write(`${advice}\n`);
+  if (target === undefined) {
+    if (!isGuestPlan(plan)) return plan;
+    const present = await withOwnTarget(plan);
+    if (advice === undefined) tellChanges(plan, present);
+    return present;
+  }
+  if (isStepPlan(plan)) {
+    if (!namesGuest(target)) return plan;
+    throw new UsageError(`--target ${target} needs the plan of a cluster, not one of the scope ${plan.scope}`);
+  }
+  if (plan.folder !== undefined && !namesFolder(target))
+    throw new UsageError(
+      `--target ${target} is no folder, but the plan runs the commands of ${plan.folder.target}: give that folder`,
+    );
+  const { builds: _builds, store: _store, folder: _folder, ...bare } = plan;
+  const guest: GuestTarget | undefined =
+    plan.store !== undefined && namesStore(target)
+      ? await storeTargetOf(target, plan.store.native && "native")
+      : await guestOfTarget(target);
+  if (guest === undefined) return bare;
+  if (advice === undefined) tellOtherImages(plan.folder, guest.folder);
+  const adopted = asItRan(plan, subjectOf(afterTrial(guest, plan.store?.baseline)).adopt(bare));
+  if (plan.store !== undefined) tellOtherChecks(plan, adopted, target);
+  return adopted;
+}
+
+/** A replay uses the present images, because it must be able to confirm a fix. */
+function tellOtherImages(recorded: PlannedFolder | undefined, present: PlannedFolder | undefined): void {
+  if (recorded?.images === undefined || recorded.hash === present?.hash) return;
+  const changes = Object.entries(recorded.images).flatMap(([service, before]) => {
+    const now = present?.images?.[service] ?? before;
+    return now === before ? [] : `the image of ${service} is now ${now.slice(0, 19)}, not ${before.slice(0, 19)}`;
+  });
+  const reason = changes.join("; ") || "the compose file, a variable, a mounted file or a command has changed";
+  process.stderr.write(`${reason}, so this run may differ\n`);
+}
+
+/** The checks follow the promises of a store file, which may depend on its settings. */
+function tellOtherChecks(recorded: Plan, present: Plan, target: string): void {
+  const [before, now] = [recorded, present].map(({ checks }) => checks.toSorted().join(", "));
+  if (before !== now) process.stderr.write(`${target} has the checks ${now}, but the plan ran with ${before}\n`);
+}
+
+/** A plan keeps its need, and gets no class archives if it had none, also with a repaired server or file. */
+function asItRan<Changed extends Plan>(original: Plan, changed: Changed): Changed {
+  const { store } = changed;
+  if (store?.native === undefined || original.store === undefined) return changed;
+  const { classArchives: _unused, ...withoutArchives } = store.native;
+  const native = original.store.native?.classArchives ? store.native : withoutArchives;
+  const { need } = original.store;
+  return { ...changed, store: { ...store, native, ...(need && { need }) } };
+}
+
+/** @throws UsageError */
+async function withOwnTarget(plan: GuestPlan): Promise<GuestPlan> {
+  if (plan.folder !== undefined) {
+    const guest = await folderTargetOf(plan.folder.target);
+    return { ...subjectOf(guest).adopt(plan), builds: [] };
+  }
+  if (plan.store !== undefined) return asItRan(plan, await withOwnStore(plan, plan.store));
+  if (nativeOf(plan) !== undefined) return withOwnMembers(plan);
+  const sources = plan.builds.map(({ source }) => source);
+  const missing = sources.find((source) => isAbsolute(source) && !existsSync(source));
+  if (missing !== undefined) {
+    throw new UsageError(
+      `the plan ran on the checkout ${missing}, which does not exist here: replay it with --target etcd@PATH`,
+    );
+  }
+  const present = await buildEtcds(sources);
+  return { ...plan, builds: plan.builds.map((old, position) => ({ ...old, ...present[position] })) };
+}
+
+function withOwnMembers(plan: GuestPlan): GuestPlan {
+  const builds = plan.builds.map((old) => {
+    if (!isAbsolute(old.source) || existsSync(old.source)) return { ...old, ...presentBuildOf(old) };
+    const remedy = `give --target ${subjectOf(plan).name}`;
+    throw new UsageError(`the plan ran on ${old.source}, which does not exist here: ${remedy}`);
+  });
+  return { ...plan, builds };
+}
+
+async function withOwnStore(plan: GuestPlan, planned: PlannedStore): Promise<GuestPlan> {
+  const { store, builds } = await storeTargetOf(
+    presentTargetOf(planned),
+    planned.native ? "native" : planned.inProcess ? "process" : "wasm",
+  );
+  const members = plan.members.map(({ name }) => name);
+  return afterTrial({ ...plan, store, builds: builds.map((build) => ({ ...build, members })) }, planned.baseline);
+}
+
+/** Tells if a build differs, because the run then differs too. */
+function tellChanges(recorded: GuestPlan, present: GuestPlan): void {
+  const { folder, store, builds } = recorded;
+  if (store !== undefined && store.hash !== present.store?.hash)
+    tellDifferentRun(`the code, the imports or the settings of ${store.target} have changed since the plan ran`);
+  for (const [position, { command, source, hash, native }] of present.builds.entries()) {
+    if (store !== undefined)
+      tellChange(`${command} (${source})`, builds.find((old) => old.command === command)?.hash, hash);
+    else if (native === undefined) tellChange(`etcd@${source}`, builds[position]?.hash, hash);
+  }
+  if (folder === undefined) tellDifferences(recorded, present);
+  else tellOtherImages(folder, present.folder);
+}
+
+function tellDifferences(recorded: GuestPlan, present: GuestPlan): void {
+  const differences = differencesOf(recorded, present);
+  if (differences.length > 0)
+    process.stderr.write(
+      `the plan ran with other programs or on another processor, so this run may differ: ${differences.join("; ")}\n`,
+    );
+}
+
+function tellChange(name: string, before: string | undefined, now: string): void {
+  if (now !== before) tellDifferentRun(`${name} is now build ${now}, not ${before}`);
+}
+
+function tellDifferentRun(reason: string): void {
+  const choice = "with --build recorded, replay and shrink take the earlier one from the cache";
+  process.stderr.write(`${reason}, so this run may differ; ${choice}\n`);
+}
