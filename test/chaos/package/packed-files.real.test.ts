@@ -36,14 +36,10 @@ const expanded = (pattern: string): string[] =>
     .map((part) => pattern.replace(/\{.*\}/, part)) ?? [pattern];
 const listed: string[] = manifest.files.flatMap(expanded);
 const filter = (path: string): boolean => !listed.includes(`!${relative(root, path).replaceAll(sep, "/")}`);
-<<<<<<< Updated upstream
 for (const path of [
   ...listed.filter((each) => /^(?:dist|chaos\/package|sim\/examples)\b/.test(each)),
   "package.json",
 ]) {
-=======
-for (const path of [...listed.filter((each) => /^(?:dist|chaos\/package|sim\/examples)\b/.test(each)), "package.json"]) {
->>>>>>> Stashed changes
   cpSync(join(root, path), join(installed, path), { recursive: true, filter });
 }
 for (const name of Object.keys(manifest.dependencies)) {
