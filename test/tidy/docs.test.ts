@@ -6,6 +6,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { temporaryFolder } from "../kit/temporary-folder.ts";
+import { folders } from "./folders.ts";
 import { committedFiles, linksOf, missingFilesOf, type Page, pages, wrongAnchorsOf, wrongLinksOf } from "./pages.ts";
 import { root } from "./sources.ts";
 
@@ -46,19 +47,13 @@ test("source files named in backticks exist", () => {
   expect(pages.flatMap((page) => missingFilesOf(page, committedFiles))).toEqual([]);
 });
 
-test("each feature in CONTRIBUTING leads to files and to tests that exist", () => {
-  const [, table = ""] =
-    /^## Features\n.*?---\|\n(.*?)\n\n/ms.exec(readFileSync(join(root, "CONTRIBUTING.md"), "utf8")) ?? [];
-  const tests = committedFiles.filter((path) => path.endsWith(".test.ts"));
-  const missing = (cell: string, among: readonly string[]): string[] =>
-    cell
-      .split(",")
-      .map((path) => path.trim().replaceAll("`", ""))
-      .filter((path) => !among.some((file) => (path.endsWith("/") ? file.startsWith(path) : file === path)));
-  for (const row of table.split("\n")) {
-    const [, , ofCode = "", ofTests = ""] = row.split("|");
-    expect([...missing(ofCode, committedFiles), ...missing(ofTests, tests)], row).toEqual([]);
-  }
+test("the tree in CONTRIBUTING has the folders of the source, in the order of their imports", () => {
+  const tree = readFileSync(join(root, "CONTRIBUTING.md"), "utf8").split("```")[1] ?? "";
+  const shown = tree.split(/^(?=\w)/m).flatMap((floor) => {
+    const [name = "", ...inner] = floor.match(/(?<=^ *)\w+\//gm) ?? [];
+    return inner.length === 0 ? [name] : inner.map((folder) => name + folder);
+  });
+  expect(shown.filter(Boolean)).toEqual([...folders.filter((folder) => !folder.endsWith("*")), "test/", "docs/"]);
 });
 
 test("the npm package contains every page, and every image that a page links to", () => {

@@ -9,7 +9,7 @@ import { countText } from "../../../../../reports/host/html.ts";
 import { smallScenarios } from "../../../../../scenarios/catalog/small/index.ts";
 import { root } from "../../../../tidy/sources.ts";
 
-const manual = readFileSync(new URL("../../../../../sim/README.md", import.meta.url), "utf8").split("\n");
+const manual = readFileSync(new URL("../../../../../sim/scopes/README.md", import.meta.url), "utf8").split("\n");
 
 test.each(smallScenarios.map(({ name }) => name))("%s holds, with the numbers of the manual", async (name) => {
   const { stdout } = await $({
