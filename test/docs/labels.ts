@@ -76,7 +76,7 @@ export const labelMeanings: { readonly [Name in Label]: string } = {
   warning: "A gap that needs attention, such as a fault of your scenario that did nothing.",
   limit: "The work that a limit, such as the time limit, has cut off.",
   limits:
-    "The runs that reached a [limit of recovery](../../core/raft/recovery/README.md#limits): those that may have lost a write or a vote, and those that were only blocked. With `--probe`, the limits of a store file.",
+    "The runs that reached a [limit of recovery](../core/raft/recovery/README.md#limits): those that may have lost a write or a vote, and those that were only blocked. With `--probe`, the limits of a store file.",
   expected: "Whether the run has the violation that its scenario causes on purpose.",
   verified: "With `--verify`, both runs of each plan were equal.",
   digest: "A hash of all events, which is equal in an exact replay.",

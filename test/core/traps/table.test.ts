@@ -7,12 +7,12 @@ import { expect, test } from "vitest";
 import { root } from "../../tidy/sources.ts";
 
 const testsByFile: { readonly [file: string]: readonly (readonly [trap: number, name: string])[] } = {
-  "apply/machine.test.ts": [
+  "core/apply/machine.test.ts": [
     [3, "have only ranges in both branches, or no operations; a nested transaction makes them writes"],
     [13, "CORRUPT refuses every write, before NOSPACE is checked; reads continue"],
     [18, "ids above 2^53 are kept as plain JSON numbers, and records are in id order"],
   ],
-  "apply/txn.test.ts": [
+  "core/apply/txn.test.ts": [
     [1, "every compare of a missing key's value is false, including not-equal"],
     [1, "version, create revision, mod revision and lease of a missing key compare as 0"],
     [1, "every live key of a range must satisfy the compare; an empty range counts as one missing key"],
@@ -21,32 +21,32 @@ const testsByFile: { readonly [file: string]: readonly (readonly [trap: number, 
     [7, "ignoreValue without ignoreLease detaches the lease"],
     [7, "a put without a lease detaches the key from its previous lease (T11)"],
   ],
-  "auth/access.test.ts": [
+  "core/auth/access.test.ts": [
     [13, "alarms are checked before permissions"],
     [17, "a transaction needs permission for its compares and for both branches, including nested ones"],
   ],
-  "auth/member.test.ts": [
+  "core/auth/member.test.ts": [
     [17, "signed by the world have the auth revision of their creation"],
     [17, "are lost when a member restarts, but only on that member"],
   ],
-  "auth/rights.test.ts": [[17, "covers a request across the border of two adjacent intervals, but not across a gap"]],
-  "chaos/member/call-bridge.test.ts": [
+  "core/auth/rights.test.ts": [[17, "covers a request across the border of two adjacent intervals, but not across a gap"]],
+  "core/chaos/member/call-bridge.test.ts": [
     [9, "a watch continues after the client's half-close and ends when the client disconnects"],
     [9, "a half-closed keep-alive stream ends with OK after its last answer"],
   ],
-  "chaos/member/flags.test.ts": [[20, "a flag that is also set by its variable is refused"]],
-  "chaos/member/process.real.test.ts": [
+  "core/chaos/member/flags.test.ts": [[20, "a flag that is also set by its variable is refused"]],
+  "core/chaos/member/process.real.test.ts": [
     [19, "without a quorum: no client is served before, and hasleader fails at once after"],
     [20, "flags for a first start are ignored"],
   ],
-  "compat/snapshot.long.test.ts": [
+  "chaos/member/compat/snapshot.long.test.ts": [
     // biome-ignore lint/suspicious/noTemplateCurlyInString: the source text of a template
     [15, "saved by ${from}, restored to ${to}: the same keys at the same revisions"],
   ],
-  "lease/lessor.test.ts": [
+  "core/lease/lessor.test.ts": [
     [11, "gives every lease its checkpointed or full time plus the extension at every promotion (T05)"],
   ],
-  "mvcc/store.test.ts": [
+  "core/mvcc/store.test.ts": [
     [5, "no change, no revision: empty delete, failed compare, grant, revoke without keys, compact, alarm"],
     [
       5,
@@ -57,17 +57,17 @@ const testsByFile: { readonly [file: string]: readonly (readonly [trap: number, 
     [8, "a tombstone exactly at the compact revision is kept, so a watch from there receives the delete (K01)"],
     [10, "a delete event contains only key and modRevision"],
   ],
-  "server/member.test.ts": [
+  "core/server/member.test.ts": [
     [3, "a transaction without operations is answered locally, even without a leader"],
     [5, "an expired lease deletes its keys in one revision, and watches receive it"],
     [11, "an expired lease answers a keep-alive with 0 and a query with -1"],
     [11, "a member chooses an unused positive id, and raises a short time to live to the minimum"],
     [13, "a write beyond the quota is refused only after the alarm is in the log, and deletes stay possible"],
   ],
-  "server/membership.test.ts": [
+  "core/server/membership.test.ts": [
     [14, "a voter is not added while too few voters are started or have a stable connection"],
   ],
-  "server/validate.test.ts": [
+  "core/server/validate.test.ts": [
     [4, "a nested put and then a nested delete is legal, the reverse is not"],
     [
       4,
@@ -77,14 +77,14 @@ const testsByFile: { readonly [file: string]: readonly (readonly [trap: number, 
     [4, "the longest list counts towards the operation limit, and a nested transaction may use the rest"],
     [16, "an empty key is refused everywhere, also with a range end"],
   ],
-  "traps/traps.test.ts": [
+  "core/traps/traps.test.ts": [
     [12, "too few started members, too many requests and errors without their own code have the gRPC code UNKNOWN"],
     [12, "without a leader, a write, a read and a request that requires a leader have three different errors"],
     [14, "a member added with the same URL gets the same id within one second and another in the next"],
     [14, "answers of the Cluster service have revision 0, whatever was written"],
     [15, "a status never reports a size of 0, and its version is a plain semver"],
   ],
-  "watch/hub.test.ts": [
+  "core/watch/hub.test.ts": [
     [8, "a watch that starts before the compact revision is created and then cancelled with header revision 0"],
     [8, "an id in use, an empty range and a negative start are refused on id −1, and the stream continues"],
     [9, "a created reply has the current revision and precedes every event"],
@@ -94,7 +94,7 @@ const testsByFile: { readonly [file: string]: readonly (readonly [trap: number, 
     [10, "history arrives in replies of complete revisions, with the current revision in the header"],
     [16, "an empty key is the key of one zero byte; with one zero byte as range end it means every key"],
   ],
-  "wire/round-trip.test.ts": [
+  "core/wire/round-trip.test.ts": [
     [2, "headers inside a transaction contain only a revision, and that of a nested one is empty"],
     [16, "an empty range end counts as absent"],
     [18, "a revision beyond 2^53 − 1 becomes that bound and still counts as a future revision"],

@@ -6,7 +6,7 @@ import { runPlan } from "../../../sim/scopes/cluster/runner.ts";
 import { root } from "../../tidy/sources.ts";
 import { expectTrueSteps } from "../../worlds/true-steps.ts";
 
-const folder = join(root, "scenarios", "regression");
+const folder = join(root, "scenarios/catalog/regression");
 const plans = readdirSync(folder).filter((file) => file.endsWith(".json"));
 
 /** The rule that each plan protects. The comment says what broke. */

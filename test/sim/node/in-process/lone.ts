@@ -38,7 +38,7 @@ export async function runLone(
   // A loader for TypeScript would use real files in the background, so the runner gets the compiled product.
   const source = readFileSync(join(import.meta.dirname, "lone-runner.ts"), "utf8");
   const dist = pathToFileURL(join(import.meta.dirname, "../../../../dist"));
-  const { code } = await transform(source.replace(/"\.\.\/\.\.\/\.\.(.*)\.ts"/g, `"${dist}$1.js"`), { loader: "ts" });
+  const { code } = await transform(source.replace(/"(?:\.\.\/){3}\.\.(.*)\.ts"/g, `"${dist}$1.js"`), { loader: "ts" });
   const options = preload === undefined ? [] : ["--import", pathToFileURL(preload).href];
   const { stdout } = await promisify(execFile)(
     node,
