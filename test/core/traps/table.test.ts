@@ -30,12 +30,12 @@ const testsByFile: { readonly [file: string]: readonly (readonly [trap: number, 
     [17, "are lost when a member restarts, but only on that member"],
   ],
   "core/auth/rights.test.ts": [[17, "covers a request across the border of two adjacent intervals, but not across a gap"]],
-  "core/chaos/member/call-bridge.test.ts": [
+  "chaos/member/call-bridge.test.ts": [
     [9, "a watch continues after the client's half-close and ends when the client disconnects"],
     [9, "a half-closed keep-alive stream ends with OK after its last answer"],
   ],
-  "core/chaos/member/flags.test.ts": [[20, "a flag that is also set by its variable is refused"]],
-  "core/chaos/member/process.real.test.ts": [
+  "chaos/member/flags.test.ts": [[20, "a flag that is also set by its variable is refused"]],
+  "chaos/member/process.real.test.ts": [
     [19, "without a quorum: no client is served before, and hasleader fails at once after"],
     [20, "flags for a first start are ignored"],
   ],
