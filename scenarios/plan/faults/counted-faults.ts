@@ -61,19 +61,5 @@ export const separatesNone = (fault: Fault | undefined, nodes: readonly string[]
   fault.groups.every((group) => nodes.every((node) => group.includes(node)));
 
 /** Whether the fault is a repair, or has only neutral values. */
-export function breaksNothing(fault: Fault): boolean {
-  switch (fault.fault) {
-    case "linkLaw":
-      return fault.law.maxDelayMs + fault.law.lossPpm + fault.law.duplicatePpm + fault.law.reorderPpm === 0;
-    case "slowLinks":
-      return fault.delayMs === 0 && fault.bytesPerSecond === 0;
-    case "clockJump":
-    case "slowFile":
-      return fault.byMs === 0;
-    case "clockDrift":
-      return fault.ppm === 0;
-    default:
-      // The table knows the other repairs.
-      return isRepair(fault);
-  }
-}
+export const breaksNothing = (fault: Fault): boolean =>
+  isRepair(fault) || faultTable[fault.fault].isNeutral?.(fault) === true;

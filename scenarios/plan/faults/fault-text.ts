@@ -2,7 +2,8 @@
  * Describes a fault of a history in plain words, with the phrase of its row.
  */
 import type { FaultEvent } from "../../history/history.ts";
-import { type Fault, faultTable, isFaultName, type RecordedFault } from "./faults.ts";
+import { type Fault, faultTable, isFaultName } from "./faults.ts";
+import type { RecordedFault } from "./row.ts";
 
 /**
  * One plain sentence. A fault without a row, such as one of Jepsen's nemesis, keeps its name and its detail.

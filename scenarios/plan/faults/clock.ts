@@ -1,0 +1,30 @@
+/*
+ * The faults of a node's clock.
+ */
+import { driftPpm, signedMs } from "./fault-fields.ts";
+import { percentText, row, target } from "./row.ts";
+
+export const clockFaults = {
+  clockJump: row({
+    meaning: "A node's clock jumps ahead or back.",
+    fields: { target, byMs: signedMs },
+    phrase: ({ members, byMs }) =>
+      `the clock of ${members} jumps${byMs ? ` ${byMs < 0 ? "back" : "ahead"} by ${Math.abs(byMs)} ms` : ""}`,
+    isNeutral: ({ byMs }) => byMs === 0,
+    needs: "clockJump",
+    traits: { kind: "clockAhead", stores: true, effect: "made", blame: "none", isDelay: false, starts: false },
+    harm: { node: "none", disk: "none", clock: true, mayStallLeader: true },
+    variant: { kind: "clockBack", when: ({ byMs = 0 }) => byMs < 0 },
+  }),
+  /** From now on the member's clock runs at (1 + ppm/10^6) times its normal speed. */
+  clockDrift: row({
+    meaning: "A node's clock runs fast or slow.",
+    fields: { target, ppm: driftPpm },
+    phrase: ({ members, ppm }) =>
+      `the clock of ${members} ${ppm ? `runs ${percentText(Math.abs(ppm))} ${ppm < 0 ? "slower" : "faster"}` : ppm === 0 ? "runs at its normal speed" : "changes its speed"}`,
+    isNeutral: ({ ppm }) => ppm === 0,
+    needs: "clockDrift",
+    traits: { kind: "clockDrift", stores: true, effect: "made", blame: "none", isDelay: false, starts: false },
+    harm: { node: "none", disk: "none", clock: true, mayStallLeader: true },
+  }),
+};
