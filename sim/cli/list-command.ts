@@ -19,7 +19,7 @@ import { drilledOn, type FaultName, faultNames, faultTable, isFaultName } from "
 import type { Scenario } from "../../scenarios/plan/scenario.ts";
 import type { CheckFacts } from "../../scenarios/run/checks/row.ts";
 import { commandsRow, isOnlySimulated, nodeChecks } from "../../scenarios/run/checks/table.ts";
-import { classMenu } from "../../scenarios/search/generate/kind-classes.ts";
+import { classMenu } from "../../scenarios/search/generate/fault-classes.ts";
 import { situations } from "../../scenarios/targets/client/aim/situations.ts";
 import { programFaultMeanings } from "../../scenarios/targets/client/faults.ts";
 import { programRules } from "../../scenarios/targets/client/rules/concern.ts";

@@ -6,7 +6,7 @@ import { faultNameShape, kindsNamed, type NameIn } from "../../plan/faults/fault
 import type { PlannedFault } from "../../plan/faults/faults.ts";
 import type { GenerationContext } from "../../plan/scenario.ts";
 import { listOf, objectOf, requireShape, wholeNumber } from "../../shape.ts";
-import { classesOfKind, classMenu } from "../generate/kind-classes.ts";
+import { classesOfKind, classMenu } from "../generate/fault-classes.ts";
 import { type FaultClass, repeatFault } from "../generate/sequence.ts";
 import * as swarm from "../generate/swarm.ts";
 

@@ -4,7 +4,7 @@
 
 import { faultNameShape } from "../../../scenarios/plan/faults/fault-names.ts";
 import type { Fault } from "../../../scenarios/plan/faults/faults.ts";
-import { staleSnapshotsProblem } from "../../../scenarios/search/generate/kind-classes.ts";
+import { staleSnapshotsProblem } from "../../../scenarios/search/generate/fault-classes.ts";
 import {
   aFunction,
   either,

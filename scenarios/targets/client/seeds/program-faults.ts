@@ -12,8 +12,8 @@ import { allKinds, type FaultMenu, kindsNamed, type NameIn } from "../../../plan
 import type { CountedKind } from "../../../plan/faults/fault-traits.ts";
 import type { Fault } from "../../../plan/faults/faults.ts";
 import { between, oneOf, someOf, withProbability } from "../../../random-values.ts";
+import { classesOfKind, classMenu } from "../../../search/generate/fault-classes.ts";
 import { sitesOf } from "../../../search/generate/host-faults.ts";
-import { classesOfKind, classMenu } from "../../../search/generate/kind-classes.ts";
 import { type FaultClass, sequence } from "../../../search/generate/sequence.ts";
 import { isMemberFault, mayHaveDuration, type ProgramFault } from "../faults.ts";
 import { faultsOfClass } from "./class-faults.ts";

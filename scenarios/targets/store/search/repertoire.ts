@@ -28,9 +28,9 @@ const canHave = (store: StoreFacts, kind: StoreFault): boolean =>
   survives(store, kind) && (store.nodes > 1 || (kind !== "partition" && kind !== "slowLinks"));
 
 /** The classes that only stores get. */
-const ownRows: ClassRows = { bridges: { kind: "partition", needs: "cut", faults: bridges } };
+const ownRows: ClassRows = { bridges: { promise: "partition", needs: "cut", faults: bridges } };
 const ofPowerLosses: ClassRows = {
-  powerLossesAfterErrors: { kind: "failingDisk", needs: "failingSync", faults: powerLossesAfterErrors },
+  powerLossesAfterErrors: { promise: "failingDisk", needs: "failingSync", faults: powerLossesAfterErrors },
 };
 
 /** What the rounds of a run can choose from. An outage or a class that is listed twice is twice as likely. */
@@ -64,7 +64,7 @@ export function repertoireOf(store: StoreFacts, profile: WorldProfile, damaged: 
   const { survivesDamage = [], operations = [] } = store;
   const all = { ...singleClasses, ...sequenceClasses, ...ownRows, ...(survives(store, "powerLoss") && ofPowerLosses) };
   const rows = [
-    ...Object.values(all).filter(({ kind }) => kind !== undefined && canHave(store, kind)),
+    ...Object.values(all).filter(({ promise }) => promise !== undefined && canHave(store, promise)),
     ...survivesDamage.map((how): ClassRow => ({ needs: "diskDamage", faults: damages(how, damaged), weight: 5 })),
   ].filter(({ needs }) => profile.abilities.has(needs));
   return {

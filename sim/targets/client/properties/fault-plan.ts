@@ -6,8 +6,8 @@
 import * as fc from "fast-check";
 import { type FaultMenu, faultNameShape } from "../../../../scenarios/plan/faults/fault-names.ts";
 import { at } from "../../../../scenarios/plan/faults/timeline.ts";
+import { staleSnapshotsProblem } from "../../../../scenarios/search/generate/fault-classes.ts";
 import { memberNames } from "../../../../scenarios/search/generate/generate-plan.ts";
-import { staleSnapshotsProblem } from "../../../../scenarios/search/generate/kind-classes.ts";
 import { listOf, objectOf, requireShape, type Shape, trueOrFalse, wholeNumber } from "../../../../scenarios/shape.ts";
 import { isMemberFault, mayHaveDuration, type ProgramFault } from "../../../../scenarios/targets/client/faults.ts";
 import { faultsOfClass } from "../../../../scenarios/targets/client/seeds/class-faults.ts";
