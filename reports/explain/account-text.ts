@@ -4,7 +4,7 @@
 
 import type { VerdictWord } from "../../scenarios/check/verdict.ts";
 import { kindsTextOf, shownNameOf } from "../../scenarios/plan/faults/fault-names.ts";
-import type { CountedKind } from "../../scenarios/plan/faults/fault-traits.ts";
+import type { CountedKind } from "../../scenarios/plan/faults/kinds.ts";
 import { interruptions, lateExcuses } from "../../scenarios/targets/folder/suite/excuses.ts";
 import { type Account, type Shortfall, sumOfStates, type TriedPoints } from "../../scenarios/verdict/account.ts";
 import type { RunSummary } from "../../scenarios/verdict/run-result.ts";

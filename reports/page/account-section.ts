@@ -3,7 +3,7 @@
  */
 
 import { shownNameOf } from "../../scenarios/plan/faults/fault-names.ts";
-import { kindMeanings } from "../../scenarios/plan/faults/fault-traits.ts";
+import { kindTable } from "../../scenarios/plan/faults/kinds.ts";
 import type { Account } from "../../scenarios/verdict/account.ts";
 import { totalOf } from "../../scenarios/verdict/tally.ts";
 import {
@@ -69,7 +69,7 @@ const uncountedText = ({ uncountedRuns }: Account): string | undefined =>
     ? undefined
     : `The faults and calls of ${amountText(uncountedRuns, "run")} are not counted. Small scopes, runs without a history and the shards of earlier releases do not record them.`;
 
-const meanings = new Map<string, string>(Object.entries(kindMeanings));
+const meanings = new Map<string, string>(Object.entries(kindTable).map(([kind, { meaning }]) => [kind, meaning]));
 
 function faultsOf(account: Account): string {
   const { never, skipped, triggers } = account;

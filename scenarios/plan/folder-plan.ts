@@ -6,25 +6,17 @@ import { listOf, name, objectOf, oneOfTexts, text, trueOrFalse, type ValueOf, wh
 import { budgetNames } from "./budget-limits.ts";
 import { crashState } from "./crash-state.ts";
 import { milliseconds, signedMs } from "./faults/fault-fields.ts";
+import { allKinds, type CountedKind, type KindWith, kindTable } from "./faults/kinds.ts";
 import { lossKinds } from "./hazards.ts";
 
-/** The faults that can come at a point. A folder can exclude each by this name. */
-export const pointFaultKinds = [
-  "kill",
-  "powerLoss",
-  "failedWrite",
-  "failedSync",
-  "fullDisk",
-  "failedRead",
-  "partition",
-  "pause",
-  "lostReply",
-  "lateRequest",
-  "peerPartition",
-  "shutDown",
+/** The faults that can come at a point. A folder can exclude each by this name. One fault has both jumps of a clock. */
+export type PointFaultKind = Exclude<KindWith<{ folders: "points" }>, "clockAhead" | "clockBack"> | "clockJump";
+export const pointFaultKinds: readonly PointFaultKind[] = [
+  ...allKinds.filter(
+    (kind): kind is CountedKind & PointFaultKind => kindTable[kind].folders === "points" && !kind.startsWith("clock"),
+  ),
   "clockJump",
-] as const;
-export type PointFaultKind = (typeof pointFaultKinds)[number];
+];
 
 const pointFault = objectOf(
   {

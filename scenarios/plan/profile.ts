@@ -2,7 +2,7 @@
  * What generators need to know about a world: how much work it affords, and what it can do. A new world describes itself
  * with a profile, and then gets plans from the same scenarios and the same search.
  */
-import { type Ability, abilities, abilityNames } from "./faults/abilities.ts";
+import { type Ability, abilities, abilityNames, simulatedAbilities } from "./faults/abilities.ts";
 
 /**
  * The kind of members: "sim" is the pure core in the simulator, "real" a program that takes etcd's flags. Scenario files
@@ -71,21 +71,6 @@ export interface WorldProfile {
 }
 
 const unlimited = Number.POSITIVE_INFINITY;
-/** The simulator of Faultline's core lacks these abilities. Only a drill or a simulated etcd can have them. */
-const beyondSimulatedCore: readonly Ability[] = [
-  "slowLinks",
-  "silence",
-  "fileCalls",
-  "failpoints",
-  "oneWayDelay",
-  "connections",
-  "reads",
-  "threadPool",
-  "goroutines",
-  "diskDamage",
-  "operations",
-  "clients",
-];
 
 /** The simulator, and a drill with what every program offers. A search replaces the latter by what its target offers. */
 export const profiles: { readonly [Name in World]: WorldProfile } = {
@@ -111,12 +96,7 @@ export const profiles: { readonly [Name in World]: WorldProfile } = {
       hasExactTiming: true,
       hasManyRuns: true,
     },
-    abilities: new Set([
-      ...abilityNames.filter((name) => !beyondSimulatedCore.includes(name)),
-      "ownMember",
-      "allSettings",
-      "users",
-    ]),
+    abilities: new Set([...simulatedAbilities("core"), "ownMember", "allSettings", "users"]),
   },
   real: {
     world: "real",

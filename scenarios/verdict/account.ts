@@ -5,8 +5,8 @@
 import { counted } from "../../core/text.ts";
 import { compareText } from "../history/operations.ts";
 import { kindsOfFault } from "../plan/faults/counted-faults.ts";
-import { type CountedKind, kindMeanings } from "../plan/faults/fault-traits.ts";
 import { isFaultName } from "../plan/faults/faults.ts";
+import { type CountedKind, kindTable } from "../plan/faults/kinds.ts";
 import { countsAsFault } from "./fault-tally.ts";
 import type { RunResult } from "./run-result.ts";
 import { type TalliedRun, tallyOfRun } from "./run-tally.ts";
@@ -136,7 +136,7 @@ export function accountOf(attempts: Attempts): Accounted {
   return { account, untested: [...ofCalls, ...realGapsOf(untested, tally), ...points.flatMap(gapOfPoints)] };
 }
 
-const kinds = Object.keys(kindMeanings);
+const kinds = Object.keys(kindTable);
 /** The order of the table. A name without a row comes first. */
 const byKind = (a: string, b: string): number => kinds.indexOf(a) - kinds.indexOf(b) || compareText(a, b);
 

@@ -13,9 +13,9 @@ import { smallScenarios } from "../../scenarios/catalog/small/index.ts";
 import { searchScenarios } from "../../scenarios/catalog/topics/index.ts";
 import { allChecks } from "../../scenarios/check/all.ts";
 import { type Checker, furtherChecks, otherCheckers } from "../../scenarios/check/further-checks.ts";
-import { allKinds, kindsNamed, localNames, nodesMenu } from "../../scenarios/plan/faults/fault-names.ts";
-import { type CountedKind, kindMeanings } from "../../scenarios/plan/faults/fault-traits.ts";
+import { kindsNamed, localNames, nodesMenu } from "../../scenarios/plan/faults/fault-names.ts";
 import { drilledOn, type FaultName, faultNames, faultTable, isFaultName } from "../../scenarios/plan/faults/faults.ts";
+import { allKinds, type CountedKind, kindTable } from "../../scenarios/plan/faults/kinds.ts";
 import type { Scenario } from "../../scenarios/plan/scenario.ts";
 import type { CheckFacts } from "../../scenarios/run/checks/row.ts";
 import { commandsRow, isOnlySimulated, nodeChecks } from "../../scenarios/run/checks/table.ts";
@@ -111,7 +111,7 @@ export const placesOf = (kind: CountedKind): string[] =>
 function rowOfKind(name: CountedKind): Row {
   const places = placesOf(name);
   const note = places.join(", ") || "only plans";
-  return { name, meaning: sentenceOf(kindMeanings[name]), note, more: { of: "names" } };
+  return { name, meaning: sentenceOf(kindTable[name].meaning), note, more: { of: "names" } };
 }
 
 function rowOfAlias(name: string): Row {

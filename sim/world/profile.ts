@@ -2,17 +2,11 @@
  * Describes the simulated machines to the generators of plans.
  */
 
-import { type Ability, abilities } from "../../scenarios/plan/faults/abilities.ts";
+import { type Ability, abilities, simulatedAbilities } from "../../scenarios/plan/faults/abilities.ts";
 import type { Fault } from "../../scenarios/plan/faults/faults.ts";
 import { allAbilitiesOf } from "../../scenarios/plan/faults/interrupt-faults.ts";
 import { type Facility, profiles, type WorldProfile } from "../../scenarios/plan/profile.ts";
 import type { Scenario } from "../../scenarios/plan/scenario.ts";
-
-const ownAbilities: readonly Ability[] = [
-  ...(["processes", "otherRelease", "goroutines", "clockJump", "clockDrift"] as const),
-  ...(["cut", "loss", "delay", "slowLinks", "clog", "oneWayDelay"] as const),
-  ...(["powerLoss", "fullDisk", "failingSync", "slowSync", "fileCalls"] as const),
-];
 
 /** @param further what a server adds to the faults of all guests */
 export const profileWith = (...further: (Ability | Facility)[]): WorldProfile => ({
@@ -30,7 +24,7 @@ export const profileWith = (...further: (Ability | Facility)[]): WorldProfile =>
     plansDelays: true,
     awaitsRestarts: false,
   },
-  abilities: new Set([...ownAbilities, ...further]),
+  abilities: new Set([...simulatedAbilities("programs"), ...further]),
 });
 
 export const etcdProfile = profileWith("flags", "users", "exercises");

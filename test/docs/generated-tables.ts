@@ -7,9 +7,9 @@ import { allChecks } from "../../scenarios/check/all.ts";
 import { type Checker, furtherChecks } from "../../scenarios/check/further-checks.ts";
 import { exercises, procedures } from "../../scenarios/plan/exercises.ts";
 import { kindsOfFault } from "../../scenarios/plan/faults/counted-faults.ts";
-import { allKinds, localNames } from "../../scenarios/plan/faults/fault-names.ts";
-import { kindMeanings } from "../../scenarios/plan/faults/fault-traits.ts";
+import { localNames } from "../../scenarios/plan/faults/fault-names.ts";
 import { type FaultName, faultNames, faultTable, isRepairName } from "../../scenarios/plan/faults/faults.ts";
+import { allKinds, kindTable } from "../../scenarios/plan/faults/kinds.ts";
 import {
   abilitiesAt,
   type CriticalMoment,
@@ -100,7 +100,7 @@ const faults: Tables = {
     ["name", "effect", "places", "faults in plans"],
     allKinds.map((kind) => [
       kind,
-      sentenceOf(kindMeanings[kind]),
+      sentenceOf(kindTable[kind].meaning),
       placesOf(kind).join(", ") || "none",
       faultNames
         .filter((name) => kindsOfFault(name).includes(kind))

@@ -3,8 +3,8 @@
  */
 
 import type { WorldProfile } from "../profile.ts";
-import type { CountedKind } from "./fault-traits.ts";
 import { type Fault, type FaultName, faultNames, faultTable, isRepair } from "./faults.ts";
+import type { CountedKind } from "./kinds.ts";
 
 /** What the runs on a target can have. A result names each kind of these that has never occurred. */
 export interface Possibilities {

@@ -5,8 +5,8 @@
 import { describeValue, type Shape } from "../../shape.ts";
 import { didYouMean, similarNames } from "../../similar-names.ts";
 import { kindsOfFault } from "./counted-faults.ts";
-import { type CountedKind, kindMeanings } from "./fault-traits.ts";
 import { faultTable, isFaultName } from "./faults.ts";
+import { allKinds, type CountedKind, isKind, kindTable } from "./kinds.ts";
 
 type Meanings = { readonly [name: string]: readonly CountedKind[] };
 
@@ -58,9 +58,6 @@ export type Place = keyof typeof localNames;
 /** A kind of fault, or a name of that place. */
 export type NameIn<Where extends Place> = CountedKind | keyof (typeof localNames)[Where];
 
-export const isKind = (name: string): name is CountedKind => Object.hasOwn(kindMeanings, name);
-export const allKinds: readonly CountedKind[] = Object.keys(kindMeanings).filter(isKind);
-
 const meaningIn = (names: Meanings, name: string) => (Object.hasOwn(names, name) ? names[name] : undefined);
 
 /** Returns no kind for an unknown name. */
@@ -90,32 +87,15 @@ export interface FaultMenu {
   readonly whyNot: (kind: CountedKind) => string;
 }
 
-const ofEachDrill: readonly CountedKind[] = ["kill", "shutDown", "pause", "partition", "cutOneWay", "slowLinks"];
-
 /** The faults that the preset of a nodes file makes only with an entry in `allow`. */
 export const nodesMenu: FaultMenu = {
   place: "allow",
-  kinds: ["lostDisk", "powerLoss", "clockAhead", "clockBack"],
+  kinds: allKinds.filter((kind) => kindTable[kind].nodes === "allow"),
   // An operator would take `allow: [kill]` for a list that forbids partitions.
   whyNot: (kind) =>
-    ofEachDrill.includes(kind)
+    kindTable[kind].nodes === "always"
       ? "the preset always has it, and allow only adds risky faults; choose the faults with the scenario"
       : "a drill never makes it on your own nodes",
-};
-
-const ofServices = "only the services of a test folder get it";
-const ofPrograms = "only the clients of etcd get it, in simulate and faultline run";
-
-/** The kinds that only some targets have. */
-const homes: { readonly [Kind in CountedKind]?: string } = {
-  peerPartition: ofServices,
-  lateRequest: ofServices,
-  lostReply: "only the services of a test folder and the clients of etcd get it",
-  failedRead: "only the commands of a crash test get it",
-  dropClient: "only the client of a store file gets it",
-  longOutage: "only the searches of store files and of test folders have it",
-  ...{ cutOff: ofPrograms, disconnect: ofPrograms, slowClient: ofPrograms, compact: ofPrograms },
-  ...{ killProcess: ofPrograms, pauseProcess: ofPrograms, stallProcess: ofPrograms },
 };
 
 /**
@@ -132,7 +112,11 @@ export const faultNameShape =
     const choices = `write one of ${[...new Set([...kinds, ...others])].join(", ")}`;
     const [kind] = named;
     if (kind !== undefined)
-      return { place, problem: `${shown} does not apply here: ${homes[kind] ?? whyNot(kind)}`, remedy: choices };
+      return {
+        place,
+        problem: `${shown} does not apply here: ${kindTable[kind].home ?? whyNot(kind)}`,
+        remedy: choices,
+      };
     const meant = kindsMeantBy(name).filter((it) => kinds.includes(it));
     const remedy =
       meant.length > 0 ? `write ${meant.join(" or ")}` : didYouMean(name, [...new Set([...kinds, ...others])], choices);

@@ -1,59 +1,11 @@
 /*
- * The properties that each row of the table of faults must state, and the kinds by which results count faults. Code that
- * treats faults differently reads these properties, so that it cannot miss a new fault.
+ * The properties that each row of the table of faults must state. Code that treats faults differently reads these
+ * properties, so that it cannot miss a new fault.
  */
-
-/**
- * What each kind means, in the order of reports. Faults that a node cannot distinguish have the same kind. These are the
- * names with which users select and exclude faults; see fault-names.ts.
- */
-export const kindMeanings = {
-  kill: "a node is killed",
-  powerLoss: "a node is killed and can lose unsynced data",
-  shutDown: "a node gets SIGTERM",
-  pause: "a node is paused",
-  stall: "a thread or goroutine sleeps at one place",
-  partition: "nodes cannot reach each other",
-  peerPartition: "only the commands reach a service",
-  cutOneWay: "a link works in only one direction",
-  clogLinks: "the links of a node hold all messages back",
-  slowLinks: "links delay or lose messages",
-  lagConnections: "open connections hold their data back",
-  silenceConnections: "open connections drop their data",
-  lostReply: "one connection breaks before its reply arrives",
-  lateRequest: "one connection holds a request back",
-  dropClient: "a client leaves during a call",
-  slowDisk: "calls to a disk take longer",
-  failedWrite: "a change of a file fails",
-  failedSync: "a sync fails",
-  failedRead: "a read of a file fails",
-  fullDisk: "a disk is full",
-  lostDisk: "a disk is emptied or replaced with an old copy",
-  damageDisk: "stored data is damaged",
-  clockAhead: "a clock jumps ahead",
-  clockBack: "a clock jumps back",
-  clockDrift: "a clock runs fast or slow",
-  membership: "an operator adds, removes or promotes members",
-  transferLeader: "an operator transfers leadership",
-  defragment: "an operator defragments a member",
-  changeRelease: "an operator upgrades or downgrades members",
-  failpoint: "a member panics or sleeps at a failpoint",
-  operation: "an operator runs an operation of the store file",
-  longOutage: "a node is away for over a minute",
-  cutOff: "the messages of a client are held back",
-  disconnect: "the connections of a client break, and new ones are refused",
-  slowClient: "the messages of a client take longer",
-  killProcess: "a process of a client program is killed",
-  pauseProcess: "a process of a client program is paused",
-  stallProcess: "goroutines of a client program sleep at some places",
-  compact: "an operator compacts at the current revision",
-} as const;
+import type { CountedKind } from "./kinds.ts";
 
 /** A history records a `peerPartition` as a partition with this detail. */
 export const peerPartitionText = "is cut off from the other services, but the commands reach all";
-
-/** The name under which a result counts a fault. */
-export type CountedKind = keyof typeof kindMeanings;
 
 /** All of them are required, so that the author of a fault decides each one. */
 export interface FaultTraits {

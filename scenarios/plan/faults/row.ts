@@ -4,7 +4,8 @@
 import type { ValuesOf } from "../../shape.ts";
 import type { Ability } from "./abilities.ts";
 import { type FaultField, naming } from "./fault-fields.ts";
-import type { CountedKind, FaultHarm, FaultTraits } from "./fault-traits.ts";
+import type { FaultHarm, FaultTraits } from "./fault-traits.ts";
+import type { CountedKind } from "./kinds.ts";
 
 type FaultFields = { readonly [field: string]: FaultField };
 

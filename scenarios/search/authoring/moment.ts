@@ -5,8 +5,13 @@
 import { type Moment, at as uncheckedAt } from "../../plan/faults/timeline.ts";
 import { describeValue, isRecord } from "../../shape.ts";
 
+type Examples = { readonly [Method in keyof Moment]: Readonly<Parameters<Moment[Method]>> };
+type WithMoreThanTarget = {
+  [Method in keyof Moment]: Examples[Method] extends readonly [string?] ? never : Method;
+}[keyof Moment];
+
 /** Valid arguments of each method that takes more than a target. They include the optional ones. */
-const examples: { readonly [Method in keyof Moment]?: Readonly<Parameters<Moment[Method]>> } = {
+const examples: Partial<Examples> & Pick<Examples, WithMoreThanTarget> = {
   cutOneWay: [{ from: "n2", to: "n3" }],
   partition: [["n1"], ["n2", "n3"]],
   links: [{ minDelayMs: 10, maxDelayMs: 50, lossPpm: 0, duplicatePpm: 0, reorderPpm: 0 }],

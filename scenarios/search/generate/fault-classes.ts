@@ -4,10 +4,11 @@
 import { assert, type Random } from "../../../core/index.ts";
 import type { Ability } from "../../plan/faults/abilities.ts";
 import { type FaultField, milliseconds, type PromisedFault } from "../../plan/faults/fault-fields.ts";
-import { allKinds, type FaultMenu } from "../../plan/faults/fault-names.ts";
-import type { CountedKind } from "../../plan/faults/fault-traits.ts";
+import type { FaultMenu } from "../../plan/faults/fault-names.ts";
 import type { Fault, FaultName, FaultWith, KindOf, PlannedFault } from "../../plan/faults/faults.ts";
 import { faultNames, faultShape, faultTable, repairOf } from "../../plan/faults/faults.ts";
+import type { CountedKind } from "../../plan/faults/kinds.ts";
+import { allKinds } from "../../plan/faults/kinds.ts";
 import { at } from "../../plan/faults/timeline.ts";
 import type { WorldProfile } from "../../plan/profile.ts";
 import type { GenerationContext } from "../../plan/scenario.ts";

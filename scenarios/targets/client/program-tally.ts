@@ -3,7 +3,7 @@
  */
 
 import { kindsNamed } from "../../plan/faults/fault-names.ts";
-import type { CountedKind } from "../../plan/faults/fault-traits.ts";
+import type { CountedKind } from "../../plan/faults/kinds.ts";
 import { assertionsCheck } from "../../run/assertions.ts";
 import type { Work } from "../../verdict/judgement.ts";
 import type { RunResult } from "../../verdict/run-result.ts";

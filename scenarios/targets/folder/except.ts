@@ -3,9 +3,10 @@
  * service, as in `db.failedSync`.
  */
 
-import { allKinds, type FaultMenu, faultNameShape, kindsNamed } from "../../plan/faults/fault-names.ts";
-import type { CountedKind } from "../../plan/faults/fault-traits.ts";
-import { type PointFaultKind, pointFaultKinds } from "../../plan/folder-plan.ts";
+import { type FaultMenu, faultNameShape, kindsNamed } from "../../plan/faults/fault-names.ts";
+import type { CountedKind } from "../../plan/faults/kinds.ts";
+import { allKinds, kindTable } from "../../plan/faults/kinds.ts";
+import type { PointFaultKind } from "../../plan/folder-plan.ts";
 import type { ValidationIssue } from "../../shape.ts";
 import type { Untested } from "../../verdict/untested.ts";
 import { pointFaultsWith } from "./point-fault-table.ts";
@@ -16,13 +17,10 @@ const parts = ["recovery", "separateTmp", "separateChecks"] as const;
 /** A kind of fault, or another part of a search. */
 export type Exclusion = CountedKind | PointFaultKind | (typeof parts)[number];
 
-const ofPoints = pointFaultKinds.flatMap((name) => kindsNamed(name, "folder"));
-const ofRounds: readonly CountedKind[] = ["clogLinks", "slowLinks", "lagConnections", "slowDisk", "longOutage"];
-
 /** The faults that `except` can name for one service, or for all. */
 export const folderMenu: FaultMenu = {
   place: "folder",
-  kinds: allKinds.filter((kind) => ofPoints.includes(kind) || ofRounds.includes(kind)),
+  kinds: allKinds.filter((kind) => kindTable[kind].folders !== "never"),
   whyNot: () => "the search of a test folder never makes it",
 };
 

@@ -2,7 +2,7 @@
  * The faults that can come at a point. Plans record them under these names.
  */
 
-import { type PointFault, type PointFaultKind, pointFaultKinds } from "../../plan/folder-plan.ts";
+import type { PointFault, PointFaultKind } from "../../plan/folder-plan.ts";
 
 interface Row {
   /** A folder without services gets only crashes and disk errors. */
@@ -34,7 +34,7 @@ export const pointFaultTable: { readonly [Kind in PointFaultKind]: Row } = {
 
 /** In the order of the table. */
 export const pointFaultsWith = (isWanted: (row: Row, kind: PointFaultKind) => unknown): PointFaultKind[] =>
-  pointFaultKinds.filter((kind) => isWanted(pointFaultTable[kind], kind));
+  (Object.keys(pointFaultTable) as PointFaultKind[]).filter((kind) => isWanted(pointFaultTable[kind], kind));
 
 /** Whether the fault ends the processes of its machine at once. */
 export const isCrash = ({ by }: Pick<PointFault, "by">): boolean => pointFaultTable[by].effect === "crash";

@@ -7,9 +7,10 @@ import { furtherChecks } from "../../check/further-checks.ts";
 import { budgetRanges } from "../../plan/budget-limits.ts";
 import { isCheckName } from "../../plan/checks.ts";
 import { kindsOfFault } from "../../plan/faults/counted-faults.ts";
-import { allKinds, type FaultMenu, faultNameShape, kindsNamed } from "../../plan/faults/fault-names.ts";
-import type { CountedKind } from "../../plan/faults/fault-traits.ts";
+import { type FaultMenu, faultNameShape, kindsNamed } from "../../plan/faults/fault-names.ts";
 import { faultsWith, isRepairName } from "../../plan/faults/faults.ts";
+import type { CountedKind } from "../../plan/faults/kinds.ts";
+import { allKinds } from "../../plan/faults/kinds.ts";
 import { budgetsCheck } from "../../run/budget/excess.ts";
 import { checkTable, commandsRow } from "../../run/checks/table.ts";
 import {

@@ -193,7 +193,7 @@ test.each([
   [nodesMenu, "kill", /allow only adds risky faults/],
   [planMenu, "stall", /simulated core lacks it/],
   [folderMenu, "failSync", /write failedSync$/],
-  [nodesMenu, "fullDisk", /never makes it on your own nodes; write one of lostDisk, powerLoss/],
+  [nodesMenu, "fullDisk", /never makes it on your own nodes; write one of powerLoss, lostDisk/],
 ])("a name that does not apply gets a reason (%#)", (menu, name, message) => {
   const issue = faultNameShape(menu)(name, "place");
   expect(`${issue?.problem}; ${issue?.remedy}`).toMatch(message);

@@ -14,8 +14,8 @@ import { shown } from "../../../reports/explain/screen.ts";
 import { linesOfGaps } from "../../../reports/explain/untested-text.ts";
 import type { FaultEvent, HistoryEvent, Operation } from "../../../scenarios/history/history.ts";
 import { kindsOfFault } from "../../../scenarios/plan/faults/counted-faults.ts";
-import { kindMeanings } from "../../../scenarios/plan/faults/fault-traits.ts";
 import { faultNames } from "../../../scenarios/plan/faults/faults.ts";
+import { kindTable } from "../../../scenarios/plan/faults/kinds.ts";
 import { at } from "../../../scenarios/plan/faults/timeline.ts";
 import { scenario } from "../../../scenarios/search/authoring/define-scenario.ts";
 import { programFaultMeanings } from "../../../scenarios/targets/client/faults.ts";
@@ -46,9 +46,9 @@ const event = (fault: string, more: Partial<FaultEvent> = {}): FaultEvent => ({
 const accountOfHistory = (history: readonly HistoryEvent[]) => accountOfRun({ history, untested: untestedIn(history) });
 
 test("each kind belongs to a row of the table", () => {
-  const ofPrograms = Object.keys(programFaultMeanings).filter((name) => name in kindMeanings);
+  const ofPrograms = Object.keys(programFaultMeanings).filter((name) => name in kindTable);
   expect(new Set([...faultNames.flatMap(kindsOfFault), ...ofPrograms, "peerPartition", "longOutage"])).toEqual(
-    new Set(Object.keys(kindMeanings)),
+    new Set(Object.keys(kindTable)),
   );
 });
 

@@ -4,7 +4,8 @@
  */
 
 import { isRole } from "../../../../scenarios/plan/faults/fault-fields.ts";
-import type { Fault, FaultName, FaultOf } from "../../../../scenarios/plan/faults/faults.ts";
+import type { Fault, FaultName, FaultOf, FaultWith } from "../../../../scenarios/plan/faults/faults.ts";
+import type { KindWith } from "../../../../scenarios/plan/faults/kinds.ts";
 import { type Groups, hasRoles, resolveGroups } from "../../../../scenarios/run/faults/partition-groups.ts";
 import { type Damage, isSevere, type LinkShape, shapeOf } from "./damages.ts";
 import type { NodeFault } from "./node-fault.ts";
@@ -50,8 +51,13 @@ function delay(target: string, shape: LinkShape | undefined): FaultRow {
   return { ...row, values: { shape }, takes: (file) => (isSevere(file, shape) ? row.takes(file) : []) };
 }
 
-/** `owner`: the target of the copy that a restore names. A fault without a row never reaches an operator's nodes. */
-const rows: { readonly [Name in FaultName]?: (fault: FaultOf<Name>, owner: string) => FaultRow } = {
+/** `owner`: the target of the copy that a restore names. */
+type Rows = { readonly [Name in FaultName]?: ((fault: FaultOf<Name>, owner: string) => FaultRow) | undefined };
+/** The faults whose kinds may reach the nodes, and all repairs. */
+type Asked = FaultWith<{ kind: KindWith<{ nodes: "always" | "allow" }> | "none" }>;
+
+/** A fault without a row never reaches an operator's nodes. */
+const rows: Rows = {
   kill: ({ target, powerLoss }) => onNode(target, powerLoss ? "reboot" : "kill"),
   killAll: ({ powerLoss }) => onNode("all", powerLoss ? "reboot" : "kill"),
   terminate: ({ target }) => onNode(target, "stop"),
@@ -78,7 +84,13 @@ const rows: { readonly [Name in FaultName]?: (fault: FaultOf<Name>, owner: strin
   healNetwork: repair,
   healCore: repair,
   healAll: repair,
-};
+  rollBackDisk: undefined,
+  wipeDisk: undefined,
+  delayLink: undefined,
+  mendDisk: undefined,
+  disarmAlarms: undefined,
+  interrupt: undefined,
+} satisfies Required<Pick<Rows, Asked>>;
 
 const rowNamed = <Name extends FaultName>(name: Name, fault: FaultOf<Name>, owner: string) =>
   rows[name]?.(fault, owner);

@@ -3,8 +3,8 @@
  * drill's own keys.
  */
 import { countedKindOf } from "../../../../scenarios/plan/faults/counted-faults.ts";
-import type { CountedKind } from "../../../../scenarios/plan/faults/fault-traits.ts";
 import type { Fault } from "../../../../scenarios/plan/faults/faults.ts";
+import type { CountedKind } from "../../../../scenarios/plan/faults/kinds.ts";
 import type { Plan } from "../../../../scenarios/plan/plan.ts";
 import { type Ability, type Answer, type Capabilities, capabilitiesFrom } from "../../../drill/machine/abilities.ts";
 import { type Damage, damages } from "./damages.ts";

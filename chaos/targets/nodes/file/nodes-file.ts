@@ -8,7 +8,7 @@ import type * as Yaml from "yaml";
 import { messageOf } from "../../../../core/text.ts";
 import { hideSecretsAmong } from "../../../../reports/host/secrets.ts";
 import { faultNameShape, kindsNamed, nodesMenu } from "../../../../scenarios/plan/faults/fault-names.ts";
-import type { CountedKind } from "../../../../scenarios/plan/faults/fault-traits.ts";
+import type { CountedKind } from "../../../../scenarios/plan/faults/kinds.ts";
 import { upgradedFaultNames } from "../../../../scenarios/plan/faults/upgrade-names.ts";
 import { valuesInWords } from "../../../../scenarios/secrets/command-values.ts";
 import type { NamedValue } from "../../../../scenarios/secrets/secrets.ts";

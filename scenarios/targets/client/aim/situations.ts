@@ -3,7 +3,7 @@
  * same question to learn which situations apply. A situation has at most three faults, and lasts until it is reached.
  */
 
-import type { CountedKind } from "../../../plan/faults/fault-traits.ts";
+import type { CountedKind } from "../../../plan/faults/kinds.ts";
 import { accessesOf } from "../rules/key-ranges.ts";
 import type { LeasedKey } from "../rules/leases.ts";
 import { beforeNextWrite, leasedKeys, untilExpired } from "./lease-outages.ts";

@@ -8,9 +8,12 @@
  */
 
 import type { Random } from "../../../../core/index.ts";
-import { allKinds, type FaultMenu, kindsNamed, type NameIn } from "../../../plan/faults/fault-names.ts";
-import type { CountedKind } from "../../../plan/faults/fault-traits.ts";
+import { possibleKinds } from "../../../plan/faults/counted-faults.ts";
+import { type FaultMenu, kindsNamed, type NameIn } from "../../../plan/faults/fault-names.ts";
 import type { Fault } from "../../../plan/faults/faults.ts";
+import type { CountedKind } from "../../../plan/faults/kinds.ts";
+import { allKinds } from "../../../plan/faults/kinds.ts";
+import { profiles } from "../../../plan/profile.ts";
 import { between, oneOf, someOf, withProbability } from "../../../random-values.ts";
 import { classesOfKind, classMenu } from "../../../search/generate/fault-classes.ts";
 import { sitesOf } from "../../../search/generate/host-faults.ts";
@@ -148,14 +151,9 @@ const ownTracks: readonly Track[] = [
   { name: "clocks back", kind: "clockBack", percent: 50, next: (random) => movedClock(random, -1) },
 ];
 
+const simulated = possibleKinds(profiles.sim, () => true);
 /** A test with only these kinds would make no fault on Faultline's simulated core. */
-const unsimulated: readonly CountedKind[] = [
-  "stall",
-  "lagConnections",
-  "silenceConnections",
-  "failpoint",
-  "dropClient",
-];
+const unsimulated = classMenu.kinds.filter((kind) => !simulated.includes(kind) && kind !== "failedWrite");
 
 const tracksOfClasses = (kind: CountedKind): Track[] =>
   classesOfKind(kind).map((faultClass) => ({ name: `class/${faultClass.name}`, kind, percent: 50, faultClass }));

@@ -4,8 +4,8 @@
 
 import { assert, type Random } from "../../../../core/index.ts";
 import { countedKindOf, kindsOfFault, type Possibilities } from "../../../plan/faults/counted-faults.ts";
-import { isKind } from "../../../plan/faults/fault-names.ts";
-import { type Fault, type FaultName, faultNames, faultTable, isRepair } from "../../../plan/faults/faults.ts";
+import { type Fault, faultNames, faultTable, isRepair } from "../../../plan/faults/faults.ts";
+import { allKinds, isKind, kindTable } from "../../../plan/faults/kinds.ts";
 import type { Plan } from "../../../plan/plan.ts";
 import type { WorldProfile } from "../../../plan/profile.ts";
 import { oneOf, someOf } from "../../../random-values.ts";
@@ -47,8 +47,9 @@ function possibilitiesOfFolder(folder: TestFolder, profile: WorldProfile): Possi
   const atPoints = kindsOf({ ...folder, except: [] }).filter((kind) => kindsWithoutServices.includes(kind));
   const all: string[] = [...atPoints, ...(folder.services.length === 0 ? [] : kindsOf(folder))];
   if (folder.services.length > 0 && profile.abilities.has("connections")) {
-    all.push("shutDown", "lostReply", "lateRequest", ...(folder.services.length > 1 ? ["peerPartition"] : []));
-    all.push("clockAhead", "clockBack");
+    // Only a crash test gets failed reads.
+    const lacked = ["failedRead", ...(folder.services.length > 1 ? [] : ["peerPartition"])];
+    all.push(...allKinds.filter((kind) => kindTable[kind].folders === "points" && !lacked.includes(kind)));
   }
   return { faults: [...new Set(all)].filter((kind) => !(isKind(kind) && isExceptedAtAll(folder, kind))) };
 }
@@ -66,7 +67,7 @@ function factsOf(folder: TestFolder): StoreFacts {
   );
   if (isExceptedAtAll(folder, "longOutage") || folder.commandMs < patientCommandMs) excluded.push("longOutage");
   // An interrupt waits at all machines, so it could hit the commands. The faults at points take its place.
-  const lacked: readonly FaultName[] = ["interrupt", "clockJump"];
+  const lacked = ["interrupt", "clockJump", ...allKinds.filter((kind) => kindTable[kind].folders === "never")];
   const except = Object.fromEntries([...excluded, ...lacked].map((name) => [name, "a folder lacks it"]));
   // A sole service has links too: those to the commands.
   return {

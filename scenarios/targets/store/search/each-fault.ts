@@ -4,7 +4,7 @@
  * The disk errors come before them too, because only a start reads what they have left.
  */
 import { pageBytes } from "../../../disk/pages.ts";
-import { type PlannedFault, repairOf } from "../../../plan/faults/faults.ts";
+import { type FaultWith, type KindOf, type PlannedFault, repairOf } from "../../../plan/faults/faults.ts";
 import { at, type Moment } from "../../../plan/faults/timeline.ts";
 import { someOf } from "../../../random-values.ts";
 import { isCrash } from "../../../search/generate/outages.ts";
@@ -21,11 +21,57 @@ const stepMs = 200;
 /** The largest jump of a random round. It also changes a timestamp in whole seconds. */
 export const jumpMs = 3_000;
 
+/** The turns of one kind in a shared round. The faults of one turn begin together, and the turns follow each other. */
+interface Turns {
+  readonly round: "diskError" | "operations" | "node" | "links" | "silence";
+  readonly turns: readonly (readonly FaultAt[])[];
+}
+
+/** Each kind that a store can get. "scripted": `eachFault` has rounds of its own for it. */
+function turnsOf(stage: Stage, victim: string): Record<KindOf<FaultWith<{ stores: true }>>, Turns | "scripted"> {
+  const { members, operations, unitMs } = stage;
+  const briefMs = Math.min(200, 1 + (unitMs >> 5));
+  const peers = members.filter((name) => name !== victim);
+  const one = (round: Turns["round"], ...faults: FaultAt[]): Turns => ({ round, turns: faults.map((it) => [it]) });
+  return {
+    failedWrite: one("diskError", (it) => it.failFile(victim, { call: "write" })),
+    failedSync: one("diskError", (it) => it.failSync(victim, { persistent: false })),
+    fullDisk: one("diskError", (it) => it.fillDisk(victim)),
+    operation: { round: "operations", turns: operations.map((name) => [(it) => it.operation("leader", name)]) },
+    slowDisk: one(
+      "node",
+      (it) => it.slowDisk(victim, briefMs),
+      (it) => it.lateFileCalls(victim, { byMs: briefMs }),
+    ),
+    stall: one("node", (it) => it.stall("all", { byMs: briefMs, restMs: unitMs, forMs: unitMs >> 1 })),
+    clockDrift: one("node", (it) => it.clockDrift(victim, 30_000)),
+    pause: one("node", (it) => it.pause(victim)),
+    lagConnections: one("links", (it) => it.lagConnections(victim)),
+    slowLinks: one("links", (it) => it.slowLinks(victim, { delayMs: briefMs })),
+    clogLinks: one("links", (it) => it.clogLinks(victim)),
+    cutOneWay: { round: "links", turns: [peers.map((to) => (it) => it.cutOneWay({ from: victim, to }))] },
+    partition: one("links", (it) => it.isolate(victim)),
+    silenceConnections: {
+      round: "silence",
+      turns: [members.map((name) => (it) => it.silenceConnections(name, { connection: 0 }))],
+    },
+    kill: "scripted",
+    powerLoss: "scripted",
+    shutDown: "scripted",
+    clockAhead: "scripted",
+    clockBack: "scripted",
+    dropClient: "scripted",
+    damageDisk: "scripted",
+  };
+}
+
 /** Leaves out the rounds whose faults the store or the world cannot have. */
 export function eachFault(stage: Stage): Choice[] {
-  const { members, outages, operations, damages, unitMs, allows } = stage;
+  const { outages, damages, unitMs, allows } = stage;
   const victim = anyMember(stage);
-  const peers = members.filter((name) => name !== victim);
+  const rows = Object.values(turnsOf(stage, victim));
+  const turnsIn = (round: Turns["round"]) =>
+    rows.flatMap((row) => (row !== "scripted" && row.round === round ? row.turns : []));
   const scripted = (script: Part["stepsOf"]): Choice => ({
     by: undefined,
     script,
@@ -33,41 +79,23 @@ export function eachFault(stage: Stage): Choice[] {
     lengthMs: 1,
     parts: ["missedDelete"],
   });
-  /** The faults of one list begin together, and the lists follow each other. */
-  const roundOf = (...lists: (readonly FaultAt[])[]): Choice[] => {
+  const roundOf = (lists: Turns["turns"]): Choice[] => {
     const allowed = lists.filter((list) => list.length > 0 && list.every((it) => allows(it(at(0)).fault)));
     return allowed.length === 0 ? [] : [scripted((scene) => inTurn(allowed, scene))];
   };
-  const briefMs = Math.min(200, 1 + (unitMs >> 5));
   const crashes = [...new Set(outages)].filter(isCrash);
   // A node may end at an error of its disk, and only a checkpoint starts it again.
-  const diskErrors = [
-    ...roundOf([(it) => it.failFile(victim, { call: "write" })]),
-    ...roundOf([(it) => it.failSync(victim, { persistent: false })]),
-    ...roundOf([(it) => it.fillDisk(victim)]),
-  ];
+  const diskErrors = turnsIn("diskError").flatMap((turn) => roundOf([turn]));
   return [
     ...diskErrors,
     ...crashes.map((by): Choice => ({ by, victim, lengthMs: unitMs >> 1, parts: ["commits"] })),
     ...diskErrors,
-    ...roundOf(...operations.map((name): FaultAt[] => [(it) => it.operation("leader", name)])),
-    ...roundOf(
-      [(it) => it.slowDisk(victim, briefMs)],
-      [(it) => it.lateFileCalls(victim, { byMs: briefMs })],
-      [(it) => it.stall("all", { byMs: briefMs, restMs: unitMs, forMs: unitMs >> 1 })],
-      [(it) => it.clockDrift(victim, 30_000)],
-      [(it) => it.pause(victim)],
-    ),
-    ...roundOf(
-      [(it) => it.lagConnections(victim)],
-      [(it) => it.slowLinks(victim, { delayMs: briefMs })],
-      [(it) => it.clogLinks(victim)],
-      peers.map((to) => (it) => it.cutOneWay({ from: victim, to })),
-      [(it) => it.isolate(victim)],
-    ),
+    ...roundOf(turnsIn("operations")),
+    ...roundOf(turnsIn("node")),
+    ...roundOf(turnsIn("links")),
     ...(allows(at(0).clockJump(victim, jumpMs).fault) ? [scripted(clockJumps)] : []),
     ...(allows(at(0).dropClient("all").fault) ? [scripted(leavingClients)] : []),
-    ...roundOf(members.map((name) => (it) => it.silenceConnections(name, { connection: 0 }))),
+    ...roundOf(turnsIn("silence")),
     // Several checks leave out a cluster with a damaged node.
     ...someOf(stage.random, damages, 1).map((it) => scripted((scene) => it.generate(scene, scene))),
   ];
