@@ -11,12 +11,9 @@ import { lossKinds } from "./hazards.ts";
 
 /** The faults that can come at a point. A folder can exclude each by this name. One fault has both jumps of a clock. */
 export type PointFaultKind = Exclude<KindWith<{ folders: "points" }>, "clockAhead" | "clockBack"> | "clockJump";
-export const pointFaultKinds: readonly PointFaultKind[] = [
-  ...allKinds.filter(
-    (kind): kind is CountedKind & PointFaultKind => kindTable[kind].folders === "points" && !kind.startsWith("clock"),
-  ),
-  "clockJump",
-];
+const isPointFault = (kind: CountedKind): kind is CountedKind & PointFaultKind =>
+  kindTable[kind].folders === "points" && kind !== "clockAhead" && kind !== "clockBack";
+export const pointFaultKinds: readonly PointFaultKind[] = [...allKinds.filter(isPointFault), "clockJump"];
 
 const pointFault = objectOf(
   {

@@ -152,7 +152,7 @@ const ownTracks: readonly Track[] = [
 ];
 
 const simulated = possibleKinds(profiles.sim, () => true);
-/** A test with only these kinds would make no fault on Faultline's simulated core. */
+/** A test with only these kinds would make no fault on Faultline's simulated core. It makes a failed write as a failed sync. */
 const unsimulated = classMenu.kinds.filter((kind) => !simulated.includes(kind) && kind !== "failedWrite");
 
 const tracksOfClasses = (kind: CountedKind): Track[] =>
