@@ -11,7 +11,7 @@ import { diskFaults } from "./disk.ts";
 import type { FaultHarm, FaultTraits } from "./fault-traits.ts";
 import { networkFaults } from "./network.ts";
 import { operatorFaults } from "./operator.ts";
-import { processFaults } from "./process.ts";
+import { processFaults } from "./processes.ts";
 import type { FaultRow } from "./row.ts";
 import { storedDataFaults } from "./stored-data.ts";
 

@@ -17,7 +17,7 @@ import { diskMakers } from "./makers/disk.ts";
 import type { Makers, Run, TableWorld } from "./makers/maker.ts";
 import { networkMakers } from "./makers/network.ts";
 import { operatorMakers } from "./makers/operator.ts";
-import { processMakers, restartIfHealed } from "./makers/process.ts";
+import { processMakers, restartIfHealed } from "./makers/processes.ts";
 import { storedDataMakers } from "./makers/stored-data.ts";
 
 const makers: Makers<FaultName> = {

@@ -111,17 +111,17 @@ test("combined runs make every fault of the table, except those that are listed 
   const missing = faultNames.filter((name) => !made.has(name) && faultTable[name].isRepair !== true);
   // generate/fault-classes.ts has the reasons.
   expect(missing).toEqual([
-    "damageRecord",
-    "flipValue",
-    "changeRelease",
-    "enableDowngrade",
-    "lateFileCalls",
-    "failRead",
     "lagConnections",
     "dropReply",
     "delayRequest",
-    "damageDisk",
     "dropClient",
+    "lateFileCalls",
+    "failRead",
+    "damageRecord",
+    "flipValue",
+    "damageDisk",
+    "changeRelease",
+    "enableDowngrade",
     "operation",
   ]);
   // Otherwise each result would name such a kind in its line `never`. A target with several releases has its own topic.

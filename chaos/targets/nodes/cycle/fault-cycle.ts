@@ -14,7 +14,7 @@ import { isSignal, statusText } from "../../../../scenarios/run/exit.ts";
 import { type FaultResult, skipped } from "../../../../scenarios/run/faults/fault-effect.ts";
 import { roleNote } from "../../../../scenarios/run/faults/fault-targets.ts";
 import type { FaultCycle } from "../../../../scenarios/run/faults/machines.ts";
-import { shutdownResultOf } from "../../../../scenarios/run/faults/makers/process.ts";
+import { shutdownResultOf } from "../../../../scenarios/run/faults/makers/processes.ts";
 import { halted } from "../../../../scenarios/run/faults/paced-faults.ts";
 import { type End, killedBy } from "../../../../scenarios/run/process-ends.ts";
 import { Signal, type Work } from "../../../../scenarios/run/work.ts";

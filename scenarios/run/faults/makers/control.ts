@@ -7,7 +7,7 @@ import type { Work } from "../../work.ts";
 import { type FaultResult, skipped } from "../fault-effect.ts";
 import { killIfStuck } from "./disk.ts";
 import type { Makers, Run } from "./maker.ts";
-import { noneOf, resumed, startDown } from "./process.ts";
+import { noneOf, resumed, startDown } from "./processes.ts";
 
 export const controlMakers: Makers<keyof typeof controlFaults> = {
   *interrupt(fault, { machines, interrupts, elections, world }) {

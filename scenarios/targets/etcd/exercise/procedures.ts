@@ -6,7 +6,7 @@
 import { Cluster, KV, Maintenance, Watch } from "../../../../core/wire/gen/etcdserverpb/rpc_pb.ts";
 import { type Procedure, procedures } from "../../../plan/exercises.ts";
 import type { FaultResult } from "../../../run/faults/fault-effect.ts";
-import { shutdownResultOf } from "../../../run/faults/makers/process.ts";
+import { shutdownResultOf } from "../../../run/faults/makers/processes.ts";
 import { all, atOnce, readUntil, type Work } from "../../../run/work.ts";
 import { compaction, idOf, moveLeader } from "./administration.ts";
 import { hasShortTokens, logInAsRoot } from "./authentication.ts";

@@ -2,7 +2,7 @@
  * Ends, pauses and starts the processes of members.
  */
 import type { FaultOf } from "../../../plan/faults/faults.ts";
-import type { processFaults } from "../../../plan/faults/process.ts";
+import type { processFaults } from "../../../plan/faults/processes.ts";
 import { statusText } from "../../exit.ts";
 import { crashReasonIn } from "../../logs/crash-log.ts";
 import type { End } from "../../process-ends.ts";
