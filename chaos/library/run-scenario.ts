@@ -13,6 +13,7 @@ import { printMasked } from "../../reports/host/secrets.ts";
 import { passes } from "../../scenarios/check/expected-violation.ts";
 import { isRepair, type PlannedFault } from "../../scenarios/plan/faults/faults.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
+import { toStored } from "../../scenarios/plan/plan-format.ts";
 import type { Scenario } from "../../scenarios/plan/scenario.ts";
 import { isMemberFault } from "../../scenarios/targets/client/faults.ts";
 import { testedTooLittle } from "../../scenarios/verdict/judgement.ts";
@@ -79,7 +80,7 @@ async function simulated(
     return resultOf(run, await runPlanCommand(words, plan, signal));
   }
   // The attempts of a property test share their seed, and fast-check may print any of them.
-  const folder = isGenerated(faults) ? join(out, `attempt-${shortHashOf(JSON.stringify(plan))}`) : out;
+  const folder = isGenerated(faults) ? join(out, `attempt-${shortHashOf(JSON.stringify(toStored(plan)))}`) : out;
   const repeat = faultlineLine(["replay", join(folder, `${runNameOf(run)}-replay`, "plan.json")]);
   const count = amountText(plan.faults.filter(({ fault }) => !isRepair(fault)).length, "fault");
   const times = isGenerated(faults) ? timesText(plan.faults) : "";

@@ -4,9 +4,11 @@
  */
 
 import { existsSync } from "node:fs";
+import { assert } from "../../core/index.ts";
 import { UsageError } from "../../reports/host/exit-code.ts";
 import { targetWithoutSecrets } from "../../reports/host/secrets.ts";
 import { plannedTargetOf } from "../../reports/load/compile-store.ts";
+import { isGuestPlan } from "../../scenarios/plan/any-plan.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
 import { isPromised } from "../../scenarios/targets/store/search/repertoire.ts";
 import { readStoreName } from "../../scenarios/targets/store/store-name.ts";
@@ -64,7 +66,8 @@ async function load(target: string, kind: GuestKind | undefined, out: string): P
     admitsWithLeader: (fault) => isPromised(fault, { ...facts, has: [...facts.has, "isLeader"] }),
     failedBaseline: warned?.run.verdict === "holds" ? undefined : warned?.run.plan,
     async run(plan) {
-      const result = await pool.runOnGuests({ builds: [], ...plan }, { keep: true });
+      assert(isGuestPlan(plan), "the plan of a simulated store names it");
+      const result = await pool.runOnGuests(plan, { keep: true });
       if (result === undefined) throw new UsageError(`the thread of ${target} has ended without a result`);
       return result;
     },

@@ -7,7 +7,7 @@ import { firstWords, lastWords } from "../../core/text.ts";
 import { firstRuleOf, type Violation } from "../../scenarios/check/verdict.ts";
 import { withObservedOnsets } from "../../scenarios/history/fault-impact.ts";
 import { listText } from "../../scenarios/history/operation-text.ts";
-import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
+import { type AnyPlan, isGuestPlan } from "../../scenarios/plan/any-plan.ts";
 import { machinesText, neededHazardsOf } from "../../scenarios/plan/hazards.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
 import { failedTestsIn } from "../../scenarios/targets/client/go/go-tests.ts";
@@ -145,8 +145,7 @@ export function violationOf(given: CheckedHistory): Omit<Explanation, "repeat"> 
   const noFault =
     run.story === undefined &&
     history.length > 0 &&
-    plan !== undefined &&
-    "builds" in plan &&
+    isGuestPlan(plan) &&
     noFaultText(violation, history, { ...plan, faults: dueFaultsOf(plan, history) });
   const origin = [
     divergence ? divergenceText(divergence) : losses && loss && lossesText(losses, loss, { hasFaults: !noFault }),
@@ -215,7 +214,7 @@ function storyOf(
   const isSimulated = history[0]?.type === "meta" && history[0].world === "sim";
   const losesPower = history.some((event) => event.type === "fault" && event.powerLoss);
   const machines =
-    isSimulated && plan !== undefined && "builds" in plan
+    isSimulated && isGuestPlan(plan)
       ? machinesText({ hazards: neededHazardsOf(plan), fileSystem: losesPower ? plan.fileSystem : undefined })
       : undefined;
   if (machines !== undefined) steps.unshift({ kind: "step", text: `in this run, ${machines}` });

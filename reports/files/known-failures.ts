@@ -155,7 +155,6 @@ function planBytesOf(file: string): number {
   const text = readTextFile(file);
   const reading = /"(?:digest|tool)"/.test(text) ? parseAnyPlan(text) : undefined;
   if (!reading?.ok) return statSync(file).size;
-  if (!("digest" in reading.plan)) return Buffer.byteLength(serialisePlan(reading.plan));
   const { digest: _digest, projectFiles: _files, ...plan } = reading.plan;
   return Buffer.byteLength(serialisePlan(plan));
 }

@@ -4,10 +4,11 @@
 
 import { existsSync, statSync } from "node:fs";
 import { join } from "node:path";
+import { unreachable } from "../../core/index.ts";
 import { type AnyPlan, isStepPlan, parseAnyPlan } from "../../scenarios/plan/any-plan.ts";
 import { upgradedExcept } from "../../scenarios/plan/faults/upgrade-names.ts";
 import { presentMachine } from "../../scenarios/plan/machine-label.ts";
-import type { Plan, RecordedRun } from "../../scenarios/plan/plan.ts";
+import type { Plan, PlannedTarget, RecordedRun } from "../../scenarios/plan/plan.ts";
 import { programScenario } from "../../scenarios/targets/client/program-cluster.ts";
 import { UsageError } from "../host/exit-code.ts";
 import { targetWithoutSecrets } from "../host/secrets.ts";
@@ -47,11 +48,8 @@ export function readPlanFile(path: string, option = ""): PlanFile {
   if (isStepPlan(reading.plan)) return { plan: reading.plan, file, recorded: {}, tool, node };
   const { digest, projectFiles, ...plan } = reading.plan;
   const recorded = { ...(digest && { digest }), ...(projectFiles && { projectFiles }) };
-  // The plan of an earlier release can have the value of a secret.
-  const store = plan.store && foundStoreOf({ ...plan.store, target: targetWithoutSecrets(plan.store.target) }, file);
-  const folder = plan.folder && { ...plan.folder, target: upgradedTarget(plan.folder.target, plan) };
   return {
-    plan: { ...plan, ...(store && { store }), ...(folder && { folder }) },
+    plan: { ...plan, target: upgradedTarget(plan, file) },
     file,
     recorded,
     tool,
@@ -60,7 +58,24 @@ export function readPlanFile(path: string, option = ""): PlanFile {
   };
 }
 
-function upgradedTarget(target: string, { members }: Pick<Plan, "members">): string {
-  const services = members.map(({ name }) => name);
-  return targetWithoutSecrets(target).replace(/(?<=[:,]except=)[^,]*/, (list) => upgradedExcept(list, services));
+/** The plan of an earlier release can have the value of a secret, and old names of faults. */
+function upgradedTarget({ target, members }: Plan, file: string): PlannedTarget {
+  switch (target.kind) {
+    case "core":
+    case "etcd":
+      return target;
+    case "store":
+      return {
+        ...target,
+        store: foundStoreOf({ ...target.store, target: targetWithoutSecrets(target.store.target) }, file),
+      };
+    case "folder": {
+      const services = members.map(({ name }) => name);
+      const text = targetWithoutSecrets(target.folder.target);
+      const upgraded = text.replace(/(?<=[:,]except=)[^,]*/, (list) => upgradedExcept(list, services));
+      return { ...target, folder: { ...target.folder, target: upgraded } };
+    }
+    default:
+      return unreachable(target);
+  }
 }

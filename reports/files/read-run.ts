@@ -10,7 +10,7 @@ import type { HistoryEvent } from "../../scenarios/history/history.ts";
 import type { TraceEvent } from "../../scenarios/history/trace.ts";
 import { upgradedEvent } from "../../scenarios/history/upgrade.ts";
 import { type AnyPlan, isStepPlan } from "../../scenarios/plan/any-plan.ts";
-import { parseJson, splitReleases } from "../../scenarios/plan/plan-format.ts";
+import { fromStored, parseJson, splitReleases } from "../../scenarios/plan/plan-format.ts";
 import { isRecord } from "../../scenarios/shape.ts";
 import type { RunResult } from "../../scenarios/verdict/run-result.ts";
 import { upgradedRun } from "../../scenarios/verdict/upgrade-run.ts";
@@ -18,7 +18,7 @@ import { UsageError } from "../host/exit-code.ts";
 import { amountText, countText } from "../host/html.ts";
 import { readTextFile } from "../host/text-file.ts";
 import type { PicturedRun } from "../page/diagram/picture.ts";
-import type { StepExplanation, StoredVerdict } from "./run-directory.ts";
+import type { StepExplanation, StoredShrunk, StoredVerdict } from "./run-directory.ts";
 
 export interface StoredRun {
   /** Without a readable verdict.json it has no checks, and its verdict is "unknown". */
@@ -36,7 +36,8 @@ export function readRun(path: string): StoredRun {
   const files = new RunFiles(path);
   const noVerdict = `The verdict is not known; faultline check ${shellWord(path)} checks the history again.`;
   const stored = files.json("verdict.json", isVerdict, noVerdict);
-  const plan = files.json("plan.json", isPlan, "The whole run cannot be replayed.");
+  const content = files.json("plan.json", isPlan, "The whole run cannot be replayed.");
+  const plan = content && fromStored(splitReleases(content).plan);
   const isSmall = (stored ?? originOf(plan)).scope !== undefined;
   const history = isSmall ? [] : files.history(stored);
   const summary = stored ?? undecided(path, plan, history);
@@ -56,13 +57,9 @@ export function readRun(path: string): StoredRun {
   if (wasShrunk) files.json("shrunk.json", isPlan, `faultline shrink ${shellWord(path)} writes it again.`);
   const isTraced = hasTrace ?? files.has("trace.json");
   const trace = isTraced ? files.json("trace.json", isTrace, "The picture has no messages.") : undefined;
-  const run = {
-    ...upgradedRun(result),
-    plan: plan && splitReleases(plan).plan,
-    history,
-    ...(trace && { trace }),
-  };
-  const upgraded = shrunk && upgradedRun({ ...shrunk, history: shrunk.history.map(upgradedEvent) });
+  const run = { ...upgradedRun(result), plan, history, ...(trace && { trace }) };
+  const upgraded =
+    shrunk && upgradedRun({ ...shrunk, plan: fromStored(shrunk.plan), history: shrunk.history.map(upgradedEvent) });
   return { run, shrunk: upgraded, steps, missing: files.missing };
 }
 
@@ -131,9 +128,10 @@ function parsed(text: string): unknown {
 const hasLists = (value: unknown, ...fields: readonly string[]): boolean =>
   isRecord(value) && fields.every((field) => Array.isArray(value[field]));
 const isVerdict = (value: unknown): value is StoredVerdict => hasLists(value, "checks") && hasText(value, "scenario");
-const isPlan = (value: unknown): value is AnyPlan =>
+const isPlan = (value: unknown): value is StoredShrunk["plan"] =>
   hasLists(value, "steps") || hasLists(value, "faults", "clients", "watches");
-const isRun = (value: unknown): value is RunResult<AnyPlan> => hasLists(value, "checks", "history");
+const isRun = (value: unknown): value is StoredShrunk =>
+  isRecord(value) && isPlan(value["plan"]) && hasLists(value, "checks", "history");
 const isExplanation = (value: unknown): value is StepExplanation =>
   isRecord(value) && hasLists(value["trace"], "parts");
 const isTrace = (value: unknown): value is readonly TraceEvent[] => Array.isArray(value);

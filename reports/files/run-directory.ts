@@ -11,9 +11,10 @@ import type { HistoryEvent } from "../../scenarios/history/history.ts";
 import { commandLog } from "../../scenarios/history/procedure.ts";
 import { simulatesOwnCore, testedOf } from "../../scenarios/history/tested.ts";
 import type { TraceEvent } from "../../scenarios/history/trace.ts";
-import { type AnyPlan, isStepPlan } from "../../scenarios/plan/any-plan.ts";
+import { type AnyPlan, isGuestPlan } from "../../scenarios/plan/any-plan.ts";
 import type { RecordedRun } from "../../scenarios/plan/plan.ts";
-import { planFileText } from "../../scenarios/plan/plan-format.ts";
+import { fromStored, planFileText, type StoredPlan, toStored } from "../../scenarios/plan/plan-format.ts";
+import type { StepPlan } from "../../scenarios/plan/step-plan.ts";
 import type { RunResult, RunSummary, Trace } from "../../scenarios/verdict/run-result.ts";
 import { tallyOfRun } from "../../scenarios/verdict/run-tally.ts";
 import { skippedOf } from "../../scenarios/verdict/untested.ts";
@@ -45,6 +46,9 @@ export interface StepExplanation {
 
 /** The content of verdict.json. Its last two fields reveal the loss of other files; earlier releases wrote neither. */
 export type StoredVerdict = ExplainedSummary & { readonly historyLines?: number; readonly hasTrace?: boolean };
+
+/** The content of shrunk-run.json. */
+export type StoredShrunk = RunResult<StoredPlan | StepPlan>;
 
 /** What only the simulator can add to the files of a run. */
 export interface SimulatedExtras {
@@ -215,8 +219,12 @@ export function explainedSummaryOf(run: PicturedRun, shrunk?: RunResult<AnyPlan>
 }
 
 /** Returns the plan to write. For a simulated server, it adds the digest and the file hashes that a replay compares. */
-export function recordedPlanOf({ plan, digest, projectFiles }: { readonly plan: AnyPlan } & RecordedRun): AnyPlan {
-  if (isStepPlan(plan) || plan.builds === undefined || digest === undefined) return plan;
+export function recordedPlanOf({
+  plan,
+  digest,
+  projectFiles,
+}: { readonly plan: AnyPlan } & RecordedRun): AnyPlan & RecordedRun {
+  if (!isGuestPlan(plan) || digest === undefined) return plan;
   return { ...plan, digest, ...(projectFiles && { projectFiles }) };
 }
 
@@ -224,7 +232,7 @@ export function recordedPlanOf({ plan, digest, projectFiles }: { readonly plan: 
 export function writeShrunk(path: string, shrunk: RunResult<AnyPlan>): void {
   replaceTextFile(
     join(path, "shrunk-run.json"),
-    `${JSON.stringify({ ...shrunk, sources: undefined, snapshots: undefined, logLines: undefined })}\n`,
+    `${JSON.stringify({ ...shrunk, plan: toStored(shrunk.plan), sources: undefined, snapshots: undefined, logLines: undefined })}\n`,
   );
   replaceTextFile(join(path, "shrunk.json"), planFileText(recordedPlanOf(shrunk), process.versions.node));
 }
@@ -232,7 +240,8 @@ export function writeShrunk(path: string, shrunk: RunResult<AnyPlan>): void {
 /** Undefined if the run was not shrunk. @throws UsageError when the file is not JSON */
 export function readShrunk(path: string): RunResult<AnyPlan> | undefined {
   const file = join(path, "shrunk-run.json");
-  return existsSync(file) ? (readJsonFile(file) as RunResult<AnyPlan>) : undefined;
+  const stored = existsSync(file) ? (readJsonFile(file) as StoredShrunk) : undefined;
+  return stored && { ...stored, plan: fromStored(stored.plan) };
 }
 
 /** The name of a member or run as a file name: characters other than letters, digits, dot and dash become a dash. */

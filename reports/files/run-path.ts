@@ -2,11 +2,13 @@
  * Chooses the directory of a run. Runs of different targets never share one, and a run that passes never replaces the
  * files of a failed one.
  */
+
 import { createHash } from "node:crypto";
 import { existsSync, readFileSync, renameSync } from "node:fs";
 import { join } from "node:path";
 import { isOwnTarget, nativeMemberTarget } from "../../scenarios/history/tested.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
+import { toStored } from "../../scenarios/plan/plan-format.ts";
 import { isRecord } from "../../scenarios/shape.ts";
 import type { RunResult } from "../../scenarios/verdict/run-result.ts";
 import { writingTo } from "../host/output.ts";
@@ -28,7 +30,7 @@ export function runNameOf(run: NamedRun): string {
  */
 function branchWordOf({ varied, plan, digest }: NamedRun): string {
   if (!varied || digest === undefined) return "";
-  return `-${plan === undefined ? digest.slice(0, 6) : shortHashOf(JSON.stringify(plan))}`;
+  return `-${plan === undefined ? digest.slice(0, 6) : shortHashOf(JSON.stringify(toStored(plan)))}`;
 }
 
 /** Six hexadecimal digits. */

@@ -2,10 +2,12 @@
  * Recognizes the line of an accepted crash after an edit has moved it. Two lines of one function can fail with the same
  * words, so a cause needs its line. Its record therefore keeps the text of that line, if the source file is at hand.
  */
+
 import { readdirSync, readFileSync, statSync } from "node:fs";
 import { basename, dirname, isAbsolute, join, resolve } from "node:path";
 import type { Place } from "../../scenarios/history/logs/places.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
+import { storeIn } from "../../scenarios/plan/plan.ts";
 import { isRecord } from "../../scenarios/shape.ts";
 
 /** One line of a source file. */
@@ -53,7 +55,7 @@ export class Sources {
   }
 
   #linesOf(place: Place, plan: AnyPlan) {
-    const target = "store" in plan ? plan.store?.target.replace(/:\w+=.*/, "") : undefined;
+    const target = storeIn(plan)?.target.replace(/:\w+=.*/, "");
     const roots = [...(target === undefined ? [] : [dirname(target)]), "."].map((root) => resolve(root));
     return place.flatMap(({ file, line }) => {
       if (file === undefined || line === undefined) return [];

@@ -3,7 +3,9 @@
  */
 
 import { ranCommands } from "../../scenarios/history/tested.ts";
+import { isGuestPlan } from "../../scenarios/plan/any-plan.ts";
 import { machinesText } from "../../scenarios/plan/hazards.ts";
+import { toStored } from "../../scenarios/plan/plan-format.ts";
 import type { Trace } from "../../scenarios/verdict/run-result.ts";
 import { tallyOfRun } from "../../scenarios/verdict/run-tally.ts";
 import { toolVersion } from "../../scenarios/version.ts";
@@ -42,7 +44,7 @@ function factsOf(run: PicturedRun): readonly (readonly [name: string, value: str
     ["took", durationText(run.wallMs)],
     ["digest", run.digest],
     ["made by", run.tool === toolVersion ? undefined : run.tool],
-    ["machines", run.world === "sim" && run.plan && "builds" in run.plan ? machinesText(run.plan) : undefined],
+    ["machines", run.world === "sim" && isGuestPlan(run.plan) ? machinesText(run.plan) : undefined],
     [
       "longest time without an acknowledged write",
       unavailableMs === undefined ? undefined : durationText(unavailableMs),
@@ -61,7 +63,7 @@ function planDetails({ plan }: PicturedRun): string {
   if (plan === undefined) return "";
   const counted = (name: string, value: unknown): unknown =>
     Array.isArray(value) && longLists.includes(name) ? `${value.length} ${name}, in plan.json` : value;
-  return `<details><summary>Plan</summary><pre>${escapeHtml(JSON.stringify(plan, counted, 2))}</pre></details>`;
+  return `<details><summary>Plan</summary><pre>${escapeHtml(JSON.stringify(toStored(plan), counted, 2))}</pre></details>`;
 }
 
 /** The output of `faultline replay --trace`, for readers without scripts and for the browser's search. */

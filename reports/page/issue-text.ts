@@ -4,7 +4,7 @@
  */
 
 import { testedOf, testedText } from "../../scenarios/history/tested.ts";
-import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
+import { type AnyPlan, isGuestPlan } from "../../scenarios/plan/any-plan.ts";
 import { shortened } from "../../scenarios/run/logs/crash-log.ts";
 import type { RunResult } from "../../scenarios/verdict/run-result.ts";
 import { linesOfCluster } from "../explain/cluster-text.ts";
@@ -56,7 +56,7 @@ const sectionOf = (title: string, items: readonly string[]): string =>
 /** Undefined unless the run of a Go server has a violation. */
 export function issueTextOf(summary: ExplainedSummary, shrunk: RunResult<AnyPlan>): string | undefined {
   const { explanation, drill, tool } = summary;
-  if (explanation === undefined || !("builds" in shrunk.plan)) return undefined;
+  if (explanation === undefined || !isGuestPlan(shrunk.plan)) return undefined;
   const { name, sentence, origin, advice, steps, cause } = explanation;
   const stacks = [firstViolationOf(shrunk)?.stack, shrunk.goroutines].filter((it) => it !== undefined);
   const endMs = Math.max(...steps.map(({ atMs = 0 }) => atMs));

@@ -7,7 +7,7 @@ import { scenarioNamed } from "../../scenarios/catalog/index.ts";
 import { expectationText, passes } from "../../scenarios/check/expected-violation.ts";
 import { withObservedOnsets } from "../../scenarios/history/fault-impact.ts";
 import { ranCommands, ranOnNodes, simulatesOwnCore } from "../../scenarios/history/tested.ts";
-import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
+import { type AnyPlan, isGuestPlan } from "../../scenarios/plan/any-plan.ts";
 import { accountOfRun } from "../../scenarios/verdict/account.ts";
 import type { Trace } from "../../scenarios/verdict/run-result.ts";
 import { shownChecksOf } from "../explain/check-names.ts";
@@ -175,9 +175,7 @@ function goroutineSection({ goroutines }: PicturedRun): string {
 }
 
 const issueNote = ({ shrunk }: PageExtras): string =>
-  shrunk?.plan !== undefined && "builds" in shrunk.plan
-    ? '<p><b>To file it:</b> <a href="report.md">report.md</a></p>'
-    : "";
+  isGuestPlan(shrunk?.plan) ? '<p><b>To file it:</b> <a href="report.md">report.md</a></p>' : "";
 
 function drillNote({ drill }: PicturedRun): string {
   if (drill === undefined) return "";

@@ -4,7 +4,7 @@
  */
 
 import { isRecord, issueText, listOf, objectOf, oneOfTexts, type Shape, satisfying, wholeNumber } from "../shape.ts";
-import type { Plan } from "./plan.ts";
+import type { Plan, PlannedTarget } from "./plan.ts";
 import { checkPlan, type PlanReading, parsePlanWith } from "./plan-format.ts";
 import { type StepPlan, smallScopeNames, stepPlanFormat, stepPlanVersion } from "./step-plan.ts";
 
@@ -12,6 +12,12 @@ import { type StepPlan, smallScopeNames, stepPlanFormat, stepPlanVersion } from 
 export type AnyPlan = Plan | StepPlan;
 
 export const isStepPlan = (plan: unknown): plan is StepPlan => isRecord(plan) && plan["format"] === stepPlanFormat;
+
+/** A plan whose members are other programs than Faultline's core. The simulator runs them as guests. */
+export type GuestPlan = Plan & { readonly target: Exclude<PlannedTarget, { kind: "core" }> };
+
+export const isGuestPlan = (plan: AnyPlan | undefined): plan is GuestPlan =>
+  plan !== undefined && !isStepPlan(plan) && plan.target.kind !== "core";
 
 const anything: Shape = () => undefined;
 

@@ -3,6 +3,7 @@
  * reader reports each mistake with its place and remedy. It corrects nothing: a plan runs as written or not at all.
  */
 
+import { unreachable } from "../../core/index.ts";
 import { nestingMax, nestingProblem } from "../../core/text.ts";
 import { describeValue, isRecord, issueText, type ValidationIssue } from "../shape.ts";
 import { toolVersion } from "../version.ts";
@@ -11,7 +12,15 @@ import type { AcceptedNames } from "./faults/fault-fields.ts";
 import { roles } from "./faults/fault-fields.ts";
 import { type Fault, faultTable, type LinkParameters } from "./faults/faults.ts";
 import { presentMachine, splitMachine } from "./machine-label.ts";
-import { type Plan, planFormat, planVersion } from "./plan.ts";
+import {
+  coreTarget,
+  type FolderTarget,
+  type Plan,
+  planFormat,
+  planVersion,
+  type RecordedRun,
+  type StoreTarget,
+} from "./plan.ts";
 import { planShape } from "./plan-shape.ts";
 import { type StepPlan, stepPlanFormat } from "./step-plan.ts";
 
@@ -25,9 +34,49 @@ export interface Releases {
   readonly machine?: number;
 }
 
+/** A plan as files have it. The fields that are present tell the kind of its target. */
+export type StoredPlan = Omit<Plan, "target"> &
+  RecordedRun &
+  Partial<Omit<StoreTarget, "kind"> & Omit<FolderTarget, "kind">>;
+
+/** The plan of a small scope has no target, so this function and `toStored` leave it as it is. */
+export const fromStored = (stored: StoredPlan | StepPlan): (Plan | StepPlan) & RecordedRun =>
+  stored.format === stepPlanFormat ? stored : withTarget(stored);
+
+function withTarget({ builds, store, folder, commands, ...plan }: StoredPlan): Plan & RecordedRun {
+  if (folder && commands) return { ...plan, target: { kind: "folder", folder, commands } };
+  if (store) return { ...plan, target: { kind: "store", store, builds: builds ?? [] } };
+  return { ...plan, target: builds ? { kind: "etcd", builds } : coreTarget };
+}
+
+export function toStored(given: Plan | StepPlan): StoredPlan | StepPlan {
+  if (given.format === stepPlanFormat) return given;
+  const { target, ...plan } = given;
+  switch (target.kind) {
+    case "core":
+      return plan;
+    case "etcd":
+      return { ...plan, builds: target.builds };
+    case "store":
+      return { ...plan, store: target.store, builds: target.builds };
+    case "folder":
+      // An empty list marks the plan of a simulated folder.
+      return { ...plan, commands: target.commands, ...(target.folder.native && { builds: [] }), folder: target.folder };
+    default:
+      return unreachable(target);
+  }
+}
+
+/**
+ * Whether the plan was made for the simulator. No file names its world. But only the simulator plans how long a sync
+ * takes. The plans of a folder have that time in both worlds, and only the simulator records their processor.
+ */
+export const isSimulated = ({ syncMs, target }: Plan): boolean =>
+  target.kind === "folder" ? target.folder.native !== undefined : syncMs.max > 0;
+
 /** A valid plan, or an error that names the place and the remedy. */
 export type PlanReading<Kind = Plan> =
-  | ({ readonly ok: true; readonly plan: Kind } & Releases)
+  | ({ readonly ok: true; readonly plan: Kind & RecordedRun } & Releases)
   /** One sentence: place, problem, remedy. */
   | { readonly ok: false; readonly error: string };
 
@@ -60,8 +109,9 @@ export function splitReleases<Content>(content: Content): { readonly plan: Conte
 export function checkPlan(value: unknown): PlanReading {
   const firstIssue = originIssue(value) ?? depthIssue(value) ?? planShape(value, "plan");
   if (firstIssue !== undefined) return { ok: false, error: issueText(firstIssue) };
-  const plan = value as Plan; // the shape was checked above
-  const issue = membersIssue(plan) ?? numbersIssue(plan) ?? faultsIssue(plan) ?? otherIssue(plan);
+  const stored = value as StoredPlan; // the shape was checked above
+  const plan = withTarget(stored);
+  const issue = kindIssue(stored) ?? membersIssue(plan) ?? numbersIssue(plan) ?? faultsIssue(plan) ?? otherIssue(plan);
   return issue === undefined ? { ok: true, plan } : { ok: false, error: issueText(issue) };
 }
 
@@ -130,6 +180,16 @@ function originIssue(value: unknown): ValidationIssue | undefined {
 }
 
 // ---- parts against one another ---------------------------------------------------------------------------------
+
+function kindIssue({ store, folder, commands }: StoredPlan): ValidationIssue | undefined {
+  if (store && folder) return { place: "plan.store", problem: "stands beside plan.folder", remedy: "remove one" };
+  if ((folder === undefined) === (commands === undefined)) return undefined;
+  return {
+    place: folder ? "plan.commands" : "plan.folder",
+    problem: "is missing",
+    remedy: "give the plan.json of a run",
+  };
+}
 
 function membersIssue({ members }: Plan): ValidationIssue | undefined {
   const place = "plan.members";
@@ -346,8 +406,9 @@ const lineMax = 160;
 
 /** Returns the text of a plan file, which also names this release. See `Releases`. */
 export function planFileText(plan: Plan | StepPlan, node?: string): string {
-  const label = "builds" in plan && plan.builds !== undefined && { machine: presentMachine };
-  return `${pretty({ tool: toolVersion, ...(node !== undefined && { node }), ...label, ...plan }, "")}\n`;
+  const content = toStored(plan);
+  const label = "builds" in content && { machine: presentMachine };
+  return `${pretty({ tool: toolVersion, ...(node !== undefined && { node }), ...label, ...content }, "")}\n`;
 }
 
 /**
@@ -355,7 +416,7 @@ export function planFileText(plan: Plan | StepPlan, node?: string): string {
  * each of their parts, in the order of plan.ts.
  */
 export function serialisePlan(plan: Plan | StepPlan): string {
-  return `${pretty(plan, "")}\n`;
+  return `${pretty(toStored(plan), "")}\n`;
 }
 
 /** Saves writing all calls of a plan as one line, at each level, only to learn that the line is too long. */

@@ -17,6 +17,7 @@ import type { LinkParameters, PlannedFault } from "./faults/faults.ts";
 import type { PlannedCommands } from "./folder-plan.ts";
 import type { FileSystemKind, Hazard } from "./hazards.ts";
 import type { Situation } from "./situations.ts";
+import type { StepPlan } from "./step-plan.ts";
 
 export const planFormat = "faultline-plan";
 export const planVersion = 1;
@@ -185,7 +186,7 @@ export interface PlannedFolder {
   readonly hash: string;
   /** The digest of each service's image. */
   readonly images?: { readonly [service: string]: string };
-  /** Absent in a drill. */
+  /** Only the simulator sets it. */
   readonly native?: NativePrograms;
 }
 
@@ -250,12 +251,68 @@ export interface NativePrograms {
   readonly classArchives?: readonly { readonly members: readonly string[]; readonly hash: string }[];
 }
 
+/** The plan names no program. The simulator runs it on Faultline's core, and a drill on its `--target`. */
+export const coreTarget = { kind: "core" } as const;
+
+/** Programs that serve etcd's API: a stock etcd, or Faultline's member as a native guest. Drills ignore them. */
+export interface EtcdTarget<Build = PlannedBuild> {
+  readonly kind: "etcd";
+  readonly builds: readonly Build[];
+}
+
+/** A drill takes the store file as its default target, and ignores the builds. */
+export interface StoreTarget<Build = PlannedBuild> {
+  readonly kind: "store";
+  readonly store: PlannedStore;
+  readonly builds: readonly Build[];
+}
+
+export interface FolderTarget {
+  readonly kind: "folder";
+  readonly folder: PlannedFolder;
+  /** They take the place of the plan's clients. */
+  readonly commands: PlannedCommands;
+}
+
+/**
+ * What the members of a plan run. Choose between the kinds with a `switch` or a table, so that the compiler asks for a
+ * new one. A plan file has the fields of the target in its place: see `StoredPlan`.
+ */
+export type PlannedTarget = typeof coreTarget | EtcdTarget | StoreTarget | FolderTarget;
+
+/** What the code that serves all kinds must know about each. */
+const targetTraits: Record<PlannedTarget["kind"], TargetTraits> = {
+  core: { hasClients: true, hasEtcdApi: true, hasPoints: false },
+  etcd: { hasClients: true, hasEtcdApi: true, hasPoints: false },
+  store: { hasClients: true, hasEtcdApi: false, hasPoints: false },
+  folder: { hasClients: false, hasEtcdApi: false, hasPoints: true },
+};
+
+interface TargetTraits {
+  /** Faultline's own clients make the load, and ask the members for their roles. Otherwise, commands make it. */
+  readonly hasClients: boolean;
+  /** The members know all calls of etcd, and their answers have revisions. */
+  readonly hasEtcdApi: boolean;
+  /** A search makes a fault at each step of a run. All these runs have one seed and no scenario. */
+  readonly hasPoints: boolean;
+}
+
+export const traitsOfTarget = ({ kind }: Pick<PlannedTarget, "kind">): TargetTraits => targetTraits[kind];
+
+/** The store file of a plan. Undefined for another kind of target. */
+export const storeIn = (plan: Plan | StepPlan): PlannedStore | undefined =>
+  "target" in plan && plan.target.kind === "store" ? plan.target.store : undefined;
+
+/** Empty for a kind of target without builds. */
+export const buildsIn = ({ target }: Plan): readonly PlannedBuild[] => ("builds" in target ? target.builds : []);
+
 /** Every random decision of one run of a cluster. It remains valid without any of its faults, calls or watches. */
-export interface Plan extends RecordedRun {
+export interface Plan {
   readonly format: typeof planFormat;
   readonly version: typeof planVersion;
   readonly scenario: string;
   readonly seed: number;
+  readonly target: PlannedTarget;
   readonly members: readonly PlannedMember[];
   readonly link: LinkParameters;
   /** Duration of a log sync, generated between the two. */
@@ -270,13 +327,6 @@ export interface Plan extends RecordedRun {
   readonly contenders?: PlannedContenders;
   /** Drills and a simulated etcd run them. Absent: none. */
   readonly exercises?: PlannedExercises;
-  /** The programs of the members in the simulator. Absent: Faultline's core. Drills ignore them. */
-  readonly builds?: readonly PlannedBuild[];
-  /** Describes the programs of `builds`. Absent: they are etcd. A drill takes it as its default target. */
-  readonly store?: PlannedStore;
-  /** Takes the place of `store`. The plan then has `commands` in place of clients. */
-  readonly folder?: PlannedFolder;
-  readonly commands?: PlannedCommands;
   /** The values that a search has chosen for settings of the store file. Absent: the defaults. */
   readonly settings?: { readonly [name: string]: string };
   /** Of simulated machines that run real programs. Absent: none. */

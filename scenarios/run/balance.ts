@@ -5,7 +5,7 @@
 
 import type { CheckResult } from "../check/verdict.ts";
 import type { PlannedFault } from "../plan/faults/faults.ts";
-import type { Plan } from "../plan/plan.ts";
+import { type Plan, traitsOfTarget } from "../plan/plan.ts";
 import type { Untested } from "../verdict/untested.ts";
 import { commandsRow, nodeChecksOf } from "./checks/table.ts";
 
@@ -26,7 +26,7 @@ export function assertBalance({ plan, checks, untested, openFaults, running }: A
   const wanted = [
     ...plan.checks,
     ...nodeChecksOf(plan).map(({ name }) => name),
-    ...(plan.commands === undefined ? [] : [commandsRow.name]),
+    ...(traitsOfTarget(plan.target).hasClients ? [] : [commandsRow.name]),
     ...(plan.requires ?? []),
     ...(plan.meant === undefined ? [] : [plan.meant.violated]),
     ...(plan.meets === undefined ? [] : ["situations"]),

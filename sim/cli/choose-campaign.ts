@@ -162,7 +162,7 @@ export async function chooseCampaign(names: readonly string[], flags: CampaignFl
   if (search === undefined) requireRunsInShard(seeds.count, flags);
   const threads = flags.jobs ?? defaultJobs();
   const jobs = search === undefined ? Math.min(threads, Math.max(1, seeds.count)) : threads;
-  const folder = guest?.folder && keptFolder(guest.folder);
+  const folder = guest?.kind === "folder" ? keptFolder(guest.folder) : undefined;
   if (folder?.wallMs !== undefined && followsRealDate(folder)) {
     const date = new Date(folder.wallMs).toISOString().slice(0, 16);
     process.stderr.write(
@@ -342,11 +342,7 @@ function configOf({ scenarios, files, guest }: Selection, flags: CampaignFlags):
   return [
     ...scenarios.map(({ name }) => name),
     ...files.map(({ compiled }) => `--from ${hashOfTexts([compiled.code])}`),
-    ...(guest?.builds ?? []).map(
-      ({ command = "etcd", version, hash }) => `--target ${command}@${version} (build ${hash})`,
-    ),
-    ...(guest?.store === undefined ? [] : [`(store file ${guest.store.hash})`]),
-    ...(guest?.folder === undefined ? [] : [`(folder ${guest.folder.hash})`]),
+    ...(guest === undefined ? [] : subjectOf(guest).hashes),
     ...(native === undefined ? [] : [`--guest native (programs ${nativeHashOf(native)})`]),
     `--seeds ${flags.seeds === undefined ? (flags.seed ?? 1) : rangeText(rangeFrom(flags.seed, flags.seeds))}`,
     ...(flags.scope === undefined ? [] : [`--scope ${flags.scope}`]),

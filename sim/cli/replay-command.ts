@@ -23,7 +23,7 @@ import { faultlineLine } from "../../reports/host/command-line.ts";
 import { afterVerdict, exitCodes, UsageError } from "../../reports/host/exit-code.ts";
 import { isWithin, replaceTextFile } from "../../reports/host/output.ts";
 import { passes, verdictForCommand } from "../../scenarios/check/expected-violation.ts";
-import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
+import { type AnyPlan, isGuestPlan } from "../../scenarios/plan/any-plan.ts";
 import type { RunResult } from "../../scenarios/verdict/run-result.ts";
 import type { RunMode } from "../scopes/scope.ts";
 import { runKeptPlan } from "../search/further-schedules.ts";
@@ -39,7 +39,6 @@ import {
 import { readWithRecordedBuilds } from "../search/recorded-builds.ts";
 import { warnOfWithoutInvariants, withPresentBuilds } from "../targets/guest-targets.ts";
 import { scopeOf } from "../targets/scope-of-plan.ts";
-import { isGuestPlan } from "../world/target.ts";
 import { shrinkLimitsOf } from "./choose-campaign.ts";
 import { type InspectionFlags, inspectionOf, usesInspector } from "./replay-inspection.ts";
 import { awaitDebugger } from "./script-debugger.ts";

@@ -9,7 +9,8 @@ import { Progress } from "../../reports/host/command.ts";
 import { exitCodes, UsageError } from "../../reports/host/exit-code.ts";
 import { requireWritableDirectory } from "../../reports/host/output.ts";
 import type { DirectoryNode } from "../../scenarios/disk/file-tree.ts";
-import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
+import { type AnyPlan, isGuestPlan } from "../../scenarios/plan/any-plan.ts";
+import { storeIn } from "../../scenarios/plan/plan.ts";
 import type { Trace } from "../../scenarios/verdict/run-result.ts";
 import type { RunMode, TraceOptions } from "../scopes/scope.ts";
 import { traceOnThread } from "../search/pool.ts";
@@ -17,7 +18,7 @@ import { SlowRuns } from "../search/slow-runs.ts";
 import type { TraceTask } from "../search/worker.ts";
 import { traceLineOf } from "../targets/scope.ts";
 import { scopeOf } from "../targets/scope-of-plan.ts";
-import { isGuestPlan, nativeOf } from "../world/target.ts";
+import { nativeOf } from "../world/target.ts";
 import { requireNewDirectory, writeMemberFiles } from "./member-files.ts";
 
 /** Their values. */
@@ -36,7 +37,7 @@ const shownEvents = 30;
 
 /** Whether `--debug` asks for a JavaScript debugger. */
 export const usesInspector = (plan: AnyPlan, { debug }: InspectionFlags): boolean =>
-  debug !== undefined && isGuestPlan(plan) && plan.store?.inProcess === true;
+  debug !== undefined && storeIn(plan)?.inProcess === true;
 
 /**
  * Returns the work that the flags ask for, or undefined if there is none. That work gives an exit code, which says nothing
@@ -82,7 +83,7 @@ function requireGoroutines(plan: AnyPlan, member: string, untilMs: number | unde
   const names = isGuestPlan(plan) ? plan.members.map(({ name }) => name) : [];
   if (names.length === 0)
     throw new UsageError("--goroutines needs a Go server: add --target with etcd@RELEASE or the file of a Go store");
-  if (isGuestPlan(plan) && (nativeOf(plan) || plan.store?.inProcess))
+  if (isGuestPlan(plan) && (nativeOf(plan.target) || storeIn(plan)?.inProcess))
     throw new UsageError("--goroutines needs a server that runs as WebAssembly; for native guests, use --debug");
   if (!names.includes(member)) throw new UsageError(`--goroutines ${member}: give one of ${names.join(", ")}`);
   if (untilMs === undefined) throw new UsageError("--goroutines needs a time: add --until-ms");
@@ -93,10 +94,10 @@ function debugOf(
   member: string | true,
   { untilMs, out, attach }: InspectionFlags,
 ): TraceOptions["debug"] {
-  const names = isGuestPlan(plan) && nativeOf(plan) ? plan.members.map(({ name }) => name) : [];
+  const names = isGuestPlan(plan) && nativeOf(plan.target) ? plan.members.map(({ name }) => name) : [];
   if (names.length === 0)
     throw new UsageError("--debug needs the plan of native guests; for WebAssembly, use --goroutines");
-  const need = isGuestPlan(plan) ? plan.store?.need : undefined;
+  const need = storeIn(plan)?.need;
   const why = need === undefined ? "" : `. The plan has native guests and no JavaScript debugger, because ${need}`;
   if (member === true) throw new UsageError(`--debug needs a node: give one of ${names.join(", ")}${why}`);
   if (!names.includes(member)) throw new UsageError(`--debug ${member}: give one of ${names.join(", ")}`);
@@ -120,7 +121,8 @@ function untilInterrupted(): Promise<void> {
 function requireFiles(plan: AnyPlan, directory: string, untilMs: number | undefined): void {
   if (!isGuestPlan(plan))
     throw new UsageError("--files needs the plan of a store file or a stock etcd: add --target etcd@RELEASE");
-  if (untilMs === undefined && plan.folder === undefined) throw new UsageError("--files needs a time: add --until-ms");
+  if (untilMs === undefined && plan.target.kind !== "folder")
+    throw new UsageError("--files needs a time: add --until-ms");
   requireNewDirectory(directory);
 }
 

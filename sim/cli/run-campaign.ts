@@ -17,6 +17,7 @@ import { withAbortSignal } from "../../reports/host/abort-signal.ts";
 import { faultlineLine } from "../../reports/host/command-line.ts";
 import { countText } from "../../reports/host/html.ts";
 import { type CutRun, marginSOf, TimeLimit, timeLimitOf } from "../../reports/host/time-limit.ts";
+import { traitsOfTarget } from "../../scenarios/plan/plan.ts";
 import type { ScopeName } from "../../scenarios/plan/step-plan.ts";
 import { hangsBusily, hasExceededBudget } from "../../scenarios/run/budget/excess.ts";
 import { sufficientRuns } from "../../scenarios/verdict/account.ts";
@@ -211,7 +212,7 @@ class Simulation {
 
   async #search(sink: RunSink, options: ChosenSearch): Promise<void> {
     const { guest } = this.#campaign;
-    if (guest?.folder !== undefined) return this.#searchPoints(sink, guest, options);
+    if (guest && traitsOfTarget(guest).hasPoints) return this.#searchPoints(sink, guest, options);
     const search = searchOf(options, this.#campaign);
     let runaways = 0;
     for await (const finished of this.#pool.run(firstRuns(search.batches, options.budget.runs), sink.isOver)) {
@@ -288,11 +289,11 @@ const tellEnd = (reason: string): void => void process.stderr.write(`the search 
 function sufficientLimitOf(guest: GuestTarget | undefined): string[] {
   // Most runs on the core are of small scopes, so their number says little.
   if (guest === undefined) return ["--search-s", "600"];
-  return guest.folder !== undefined ? ["--exhaustive"] : ["--search-runs", String(sufficientRuns)];
+  return traitsOfTarget(guest).hasPoints ? ["--exhaustive"] : ["--search-runs", String(sufficientRuns)];
 }
 
 /** A search of only small scopes has no sufficient length, and a folder needs only its points. */
 function neededRunsOf({ guest, search }: Campaign): number {
   if (guest === undefined) return search?.scopes.every((name) => scopes[name].isSmall) ? 0 : sufficientRuns;
-  return guest.folder !== undefined ? 0 : sufficientRuns;
+  return traitsOfTarget(guest).hasPoints ? 0 : sufficientRuns;
 }

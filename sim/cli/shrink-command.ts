@@ -26,7 +26,7 @@ import { exitCodes, UsageError } from "../../reports/host/exit-code.ts";
 import { replaceTextFile, requireOutputFile } from "../../reports/host/output.ts";
 import { simulatorScript } from "../../reports/page/scripts.ts";
 import { firstRuleOf } from "../../scenarios/check/verdict.ts";
-import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
+import { type AnyPlan, isGuestPlan } from "../../scenarios/plan/any-plan.ts";
 import { planFileText } from "../../scenarios/plan/plan-format.ts";
 import { toolVersion } from "../../scenarios/version.ts";
 import { changeOfNode, noteOnDrill, readPlan, recordedDigest, withRecordedCause } from "../search/read-plan.ts";
@@ -35,7 +35,6 @@ import { showingCauseOf } from "../search/shrink-failure.ts";
 import { warnOfWithoutInvariants, withPresentBuilds } from "../targets/guest-targets.ts";
 import { changeOfArchitecture } from "../targets/other-system.ts";
 import { scopeOf } from "../targets/scope-of-plan.ts";
-import { isGuestPlan } from "../world/target.ts";
 import { defaultShrinking, guestShrinkRunsDefault, replayLine, shrunkRunOf, worldLineOf } from "./write-run-command.ts";
 
 interface Flags {

@@ -9,6 +9,7 @@ import { reportLineOf, runTrial, type TriedRun, type WarnedTrial } from "../../r
 import { UsageError } from "../../reports/host/exit-code.ts";
 import { amountText, durationText } from "../../reports/host/html.ts";
 import { runCompleteCheck } from "../../scenarios/check/verdict.ts";
+import { type GuestPlan, isGuestPlan } from "../../scenarios/plan/any-plan.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
 import { hasExceededBudget } from "../../scenarios/run/budget/excess.ts";
 import { hasCrashed } from "../../scenarios/targets/store/trial/trial.ts";
@@ -18,7 +19,7 @@ import { Remembered } from "../targets/store/remembered.ts";
 import { keptScript } from "../targets/store/store-script.ts";
 import { subjectOf } from "../targets/subject-of.ts";
 import { repeatableCheck } from "../world/repetition.ts";
-import { afterTrial, type GuestPlan, type GuestTarget, isGuestPlan } from "../world/target.ts";
+import { afterTrial, type GuestTarget } from "../world/target.ts";
 import type { SimulatedWorld } from "./simulated-world.ts";
 
 /** What a trial needs of its campaign. */
@@ -45,7 +46,7 @@ const tell = (line: string): void => void process.stderr.write(`${line}\n`);
 
 /** @throws UsageError if the store file is to blame */
 export async function tryTarget(given: GuestTarget, means: TrialMeans): Promise<TriedTarget> {
-  if (given.store === undefined) return { guest: given };
+  if (given.kind !== "store") return { guest: given };
   const { target } = keptScript(given.store).stored;
   const { guest, warned, run } = await tryWithLimits(given, means);
   if (run === undefined) return { guest };
@@ -59,7 +60,7 @@ export async function tryTarget(given: GuestTarget, means: TrialMeans): Promise<
   const difference = (await compareWithSecond(run, means.pool))?.difference;
   if (difference === undefined) return { guest, warned };
   tell(`faultline: the runs of ${subjectOf(guest).name} do not repeat, so a replay may miss a failure: ${difference}`);
-  return { guest: afterTrial(guest, { ...guest.store?.baseline, doesNotRepeat: true }), warned };
+  return { guest: afterTrial(guest, { doesNotRepeat: true }), warned };
 }
 
 /**

@@ -12,7 +12,7 @@ import { moveFailureAside, runNameOf } from "../../reports/files/run-path.ts";
 import type { Progress } from "../../reports/host/command.ts";
 import { faultlineLine, flagsOfMode } from "../../reports/host/command-line.ts";
 import { simulatorScript } from "../../reports/page/scripts.ts";
-import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
+import { type AnyPlan, isGuestPlan } from "../../scenarios/plan/any-plan.ts";
 import { isTrial } from "../../scenarios/targets/store/trial/trial.ts";
 import type { RunResult } from "../../scenarios/verdict/run-result.ts";
 import type { RunMode } from "../scopes/scope.ts";
@@ -20,7 +20,6 @@ import type { FailureExchange } from "../search/failure-exchange.ts";
 import { Pool } from "../search/pool.ts";
 import { drillLineOf, tryAsDrill } from "../search/try-as-drill.ts";
 import { scopeOf } from "../targets/scope-of-plan.ts";
-import { isGuestPlan } from "../world/target.ts";
 import { explainRun, replayLine, writeRun } from "./write-run-command.ts";
 
 interface WorldOptions {
@@ -70,7 +69,7 @@ export class SimulatedWorld implements World {
   /** The bug of a folder with services is in their messages, which only a further run records. */
   async explainAtOnce(failure: Failure, progress: Progress): Promise<ListedRun> {
     const { plan } = failure.run;
-    if (!isGuestPlan(plan) || plan.commands === undefined || plan.members.length === 1) return failure.listed;
+    if (!isGuestPlan(plan) || plan.target.kind !== "folder" || plan.members.length === 1) return failure.listed;
     return this.#explain(failure.run, { ms: 0, runs: 0 }, progress, this.#options.searchPool ?? this.pool());
   }
 

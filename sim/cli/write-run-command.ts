@@ -12,7 +12,7 @@ import { faultlineLine, flagsOfMode } from "../../reports/host/command-line.ts";
 import { unlessInterrupted, unlessTimeIsUp } from "../../reports/host/interruptible.ts";
 import { replaceTextFile } from "../../reports/host/output.ts";
 import { simulatorScript } from "../../reports/page/scripts.ts";
-import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
+import { type AnyPlan, isGuestPlan } from "../../scenarios/plan/any-plan.ts";
 import { budgetsCheck, hangsBusily } from "../../scenarios/run/budget/excess.ts";
 import { withOverrun } from "../../scenarios/targets/store/limits.ts";
 import type { RunResult } from "../../scenarios/verdict/run-result.ts";
@@ -22,7 +22,7 @@ import { ownScopeOf } from "../scopes/scopes.ts";
 import { type FailureShrinking, showingCauseOf, shrinkFailure } from "../search/shrink-failure.ts";
 import { scopeOf } from "../targets/scope-of-plan.ts";
 import { subjectOf } from "../targets/subject-of.ts";
-import { type GuestTarget, isGuestPlan } from "../world/target.ts";
+import type { GuestTarget } from "../world/target.ts";
 
 /** The time for shrinking one cause. `faultline shrink` can continue from there. */
 export const shrinkSDefault = 15;
@@ -44,7 +44,7 @@ export const replayLine = (path: string, mode: RunMode, target?: string): string
 export const worldLine = (guest: GuestTarget | undefined): string =>
   `world    simulated, ${guest === undefined ? "faultline" : subjectOf(guest).name}`;
 
-export const worldLineOf = (plan: AnyPlan): string => worldLine(isGuestPlan(plan) ? plan : undefined);
+export const worldLineOf = (plan: AnyPlan): string => worldLine(isGuestPlan(plan) ? plan.target : undefined);
 
 /** How a failed run is shrunk before it is explained. */
 export interface Shrinking extends Pick<FailureShrinking, "pool" | "signal"> {

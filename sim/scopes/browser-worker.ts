@@ -2,8 +2,10 @@
  * The simulator as a worker of a browser. Report pages carry a bundle of this module, and send it the requests of
  * scenarios/verdict/replay-messages.ts.
  */
+
 import { messageOf } from "../../core/text.ts";
 import { type AnyPlan, parseAnyPlan } from "../../scenarios/plan/any-plan.ts";
+import { toStored } from "../../scenarios/plan/plan-format.ts";
 import { issueText } from "../../scenarios/shape.ts";
 import type {
   ReplayOrder,
@@ -11,6 +13,7 @@ import type {
   SimulatorReply,
   SimulatorRequest,
 } from "../../scenarios/verdict/replay-messages.ts";
+import { clusterScope } from "./cluster/scope.ts";
 import type { Recording } from "./scope.ts";
 import { ownScopeOf, scopes } from "./scopes.ts";
 
@@ -42,7 +45,7 @@ function run({ source, invariants = true, verify = false }: ReplayOrder): Simula
 
 /** @throws Error for a plan that `faultline replay` would refuse */
 function planOf(source: ReplaySource): AnyPlan {
-  const reading = parseAnyPlan(JSON.stringify("plan" in source ? source.plan : generate(source)));
+  const reading = parseAnyPlan(JSON.stringify(toStored("plan" in source ? source.plan : generate(source))));
   if (!reading.ok) throw new Error(reading.error);
   const issue = ownScopeOf(reading.plan).issueOf?.(reading.plan);
   if (issue !== undefined) throw new Error(issueText(issue));
@@ -50,8 +53,7 @@ function planOf(source: ReplaySource): AnyPlan {
 }
 
 /** The plan of a small scope is complete only after a run. */
-function generate(origin: Exclude<ReplaySource, { plan: AnyPlan }>): object {
+function generate(origin: Exclude<ReplaySource, { plan: AnyPlan }>): AnyPlan {
   const scope = scopes[origin.scope];
-  const draft = scope.generate(origin);
-  return scope.isSmall ? scope.run(draft).plan : draft;
+  return scope.isSmall ? scope.run(scope.generate(origin)).plan : clusterScope.generate(origin);
 }

@@ -26,7 +26,7 @@ export class PointSearch {
   readonly #pace = new Pace();
 
   constructor(options: PointSearchOptions) {
-    assert(options.guest.folder !== undefined, "only a folder has points");
+    assert(options.guest.kind === "folder", "only a folder has points");
     const folder = keptFolder(options.guest.folder);
     const isAlone = folder.services.length === 0;
     this.#runs = new FolderRuns(options, folder, isAlone ? crashEffort : serviceEffort);

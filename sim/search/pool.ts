@@ -7,7 +7,7 @@ import type { Piscina } from "piscina";
 import { UsageError } from "../../reports/host/exit-code.ts";
 import { interruptibleSeries } from "../../reports/host/interruptible.ts";
 import { knownSecrets } from "../../reports/host/secrets.ts";
-import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
+import type { AnyPlan, GuestPlan } from "../../scenarios/plan/any-plan.ts";
 import { isTimeUp } from "../../scenarios/run/time-up.ts";
 import type { RunResult, Trace } from "../../scenarios/verdict/run-result.ts";
 import { reapCopiesOf } from "../linux/remembered/copies.ts";
@@ -15,7 +15,6 @@ import type { RunMode } from "../scopes/scope.ts";
 import { scenarioScope } from "../scopes/scopes.ts";
 import { rememberingOn } from "../targets/remembered-runs.ts";
 import type { GuestChoice } from "../targets/store/store-guests.ts";
-import type { GuestPlan } from "../world/target.ts";
 import { firstLimitMsOf } from "./endless-run.ts";
 import { SlowRuns } from "./slow-runs.ts";
 import { setV8Flags, youngGenerationMb } from "./v8-flags.ts";
@@ -142,8 +141,9 @@ export class Pool {
     plan: GuestPlan,
     how: Pick<RunTask, "isExplained" | "keep" | "programs" | "untilMs" | "verify"> = {},
   ): Promise<RunResult<AnyPlan> | undefined> {
-    const { scenario, seed } = plan;
-    const task = { scope: scenarioScope, scenario, seed, variations: [], guest: plan, plan, ...how };
+    const { scenario, seed, fileSystem } = plan;
+    const guest = { ...plan.target, ...(fileSystem && { fileSystem }) };
+    const task = { scope: scenarioScope, scenario, seed, variations: [], guest, plan, ...how };
     for await (const { result } of this.run([[task]])) return { ...result, plan };
     return undefined;
   }

@@ -9,22 +9,28 @@ import { readPlanFile } from "../../reports/files/plan-file.ts";
 import { UsageError } from "../../reports/host/exit-code.ts";
 import { readJsonFile } from "../../reports/host/text-file.ts";
 import { isOwnTarget, nativeMemberTarget } from "../../scenarios/history/tested.ts";
-import { type AnyPlan, isStepPlan } from "../../scenarios/plan/any-plan.ts";
-import { type HashedFile, missingWorkloadOf, type Plan, type RecordedRun } from "../../scenarios/plan/plan.ts";
+import { type AnyPlan, isGuestPlan, isStepPlan } from "../../scenarios/plan/any-plan.ts";
+import {
+  type HashedFile,
+  missingWorkloadOf,
+  type Plan,
+  type RecordedRun,
+  traitsOfTarget,
+} from "../../scenarios/plan/plan.ts";
+import { isSimulated } from "../../scenarios/plan/plan-format.ts";
 import { issueText } from "../../scenarios/shape.ts";
 import { testedTooLittle } from "../../scenarios/verdict/judgement.ts";
 import type { RunResult, RunSummary } from "../../scenarios/verdict/run-result.ts";
 import { toolVersion } from "../../scenarios/version.ts";
 import { changeOfArchitecture } from "../targets/other-system.ts";
 import { scopeOf } from "../targets/scope-of-plan.ts";
-import { isGuestPlan } from "../world/target.ts";
 
 const changesMax = 8;
 
 /** @throws UsageError when there is no plan, or when it cannot run */
 export function readPlan(path: string): AnyPlan {
   const { plan, file } = readPlanFile(path);
-  if (!isStepPlan(plan) && plan.store === undefined && missingWorkloadOf(plan) !== undefined) {
+  if (!isStepPlan(plan) && traitsOfTarget(plan.target).hasEtcdApi && missingWorkloadOf(plan) !== undefined) {
     throw new UsageError(`${file}: its calls need its store file; run: faultline drill --plan ${path} --target FILE`);
   }
   const issue = scopeOf(plan).issueOf?.(plan);
@@ -86,7 +92,9 @@ export function changeOfNode(recorded: string | undefined): string | undefined {
 }
 
 function changeOfFolder(recorded: AnyPlan, replayed = recorded): string | undefined {
-  const [before, now] = [recorded, replayed].map((plan) => (isGuestPlan(plan) ? plan.folder : undefined));
+  const [before, now] = [recorded, replayed].map((plan) =>
+    isGuestPlan(plan) && plan.target.kind === "folder" ? plan.target.folder : undefined,
+  );
   if (now === undefined || before?.hash === now.hash) return undefined;
   return `the commands or settings of ${now.target} have changed since`;
 }
@@ -94,9 +102,7 @@ function changeOfFolder(recorded: AnyPlan, replayed = recorded): string | undefi
 /** Returns the plan at this path as the simulator has recorded it. Undefined for the plan of a drill. */
 export function simulatedPlanAt(path: string): Plan | undefined {
   const { plan } = readPlanFile(path);
-  if (isStepPlan(plan) || verdictBeside(path).world === "real") return undefined;
-  // No plan file names its world. But only the simulator plans how long a sync takes, and gives a folder its builds.
-  return plan.syncMs.max > 0 && (plan.folder === undefined || isGuestPlan(plan)) ? plan : undefined;
+  return isStepPlan(plan) || verdictBeside(path).world === "real" || !isSimulated(plan) ? undefined : plan;
 }
 
 /** A simulation does not repeat a run on real processes, so it must say so. Undefined for any other path. */

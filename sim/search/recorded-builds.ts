@@ -8,7 +8,7 @@ import { basename, dirname, resolve } from "node:path";
 import { readPlanFile } from "../../reports/files/plan-file.ts";
 import { UsageError } from "../../reports/host/exit-code.ts";
 import { isReadable } from "../../reports/host/paths.ts";
-import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
+import { type AnyPlan, type GuestPlan, isGuestPlan } from "../../scenarios/plan/any-plan.ts";
 import type { HashedFile, PlannedStore } from "../../scenarios/plan/plan.ts";
 import { cachedPathOf, hashOf } from "../go/compile/cache.ts";
 import { BuildError, RemovedFromCache } from "../go/compile/go/build-error.ts";
@@ -16,7 +16,6 @@ import { programOf } from "../targets/etcd/etcd-program.ts";
 import { changeOfArchitecture } from "../targets/other-system.ts";
 import { keptScript } from "../targets/store/store-script.ts";
 import { subjectOf } from "../targets/subject-of.ts";
-import { type GuestPlan, isGuestPlan } from "../world/target.ts";
 import { readPlan } from "./read-plan.ts";
 
 /** Reads the plan at this path, with the hashes of its files. @throws UsageError */
@@ -35,15 +34,15 @@ export function withRecordedBuilds(plan: AnyPlan, projectFiles: readonly HashedF
 }
 
 function lossOf(plan: GuestPlan, projectFiles: readonly HashedFile[]): string | undefined {
-  const { builds, folder, store } = plan;
-  if (folder !== undefined) return "the cache has no copy of a folder's programs";
+  const { target } = plan;
+  if (target.kind === "folder") return "the cache has no copy of a folder's programs";
   try {
-    for (const build of builds) {
+    for (const build of target.builds) {
       if (build.native === undefined) cachedPathOf(build.hash);
       else programOf(build);
     }
-    subjectOf(plan);
-    const changed = store && changedFileOf(store, projectFiles);
+    subjectOf(target);
+    const changed = target.kind === "store" ? changedFileOf(target.store, projectFiles) : undefined;
     return changed && `${changed} has changed, and the cache has no copy of it`;
   } catch (error) {
     if (!(error instanceof BuildError)) throw error;

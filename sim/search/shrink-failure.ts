@@ -5,13 +5,12 @@
 import { effortOf } from "../../reports/campaign/budget.ts";
 import { interruptibleSeries } from "../../reports/host/interruptible.ts";
 import { findsHangs } from "../../scenarios/check/verdict.ts";
-import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
+import { type AnyPlan, isGuestPlan } from "../../scenarios/plan/any-plan.ts";
 import { SmallestPlan } from "../../scenarios/search/shrink/smallest-plan.ts";
 import type { RunResult } from "../../scenarios/verdict/run-result.ts";
 import { causeOf, sameBugIn } from "../../scenarios/verdict/signature/causes.ts";
 import { defaultMode, type RunMode } from "../scopes/scope.ts";
 import { scopeOf } from "../targets/scope-of-plan.ts";
-import { isGuestPlan } from "../world/target.ts";
 import type { Pool } from "./pool.ts";
 
 /** The mode in which the failure occurred, and the limit of its shrinking. */

@@ -3,7 +3,7 @@
  * A plan of the simulator can have such a fault too. Its recorded run lacked that fault as well, so its replay can hold.
  */
 
-import { type AnyPlan, isStepPlan } from "../../scenarios/plan/any-plan.ts";
+import { type AnyPlan, isGuestPlan, isStepPlan } from "../../scenarios/plan/any-plan.ts";
 import { type Fault, isRepair } from "../../scenarios/plan/faults/faults.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
 import type { RunResult } from "../../scenarios/verdict/run-result.ts";
@@ -13,7 +13,6 @@ import { whyNotOnCore } from "../scopes/cluster/faults.ts";
 import { withAbilitiesOf } from "../targets/guest-targets.ts";
 import { subjectOf } from "../targets/subject-of.ts";
 import { whyNotInProfile } from "../world/profile.ts";
-import { isGuestPlan } from "../world/target.ts";
 
 /**
  * Returns the run as unknown if it holds, and its simulator lacks a fault that the recorded run had.
@@ -38,6 +37,6 @@ export function withRequiredFaults(run: RunResult<AnyPlan>, simulated: Plan | un
 
 function whyNotFor(plan: Plan): (fault: Fault) => string | undefined {
   if (!isGuestPlan(plan)) return whyNotOnCore;
-  const { profile } = subjectOf(plan);
+  const { profile } = subjectOf(plan.target);
   return (fault) => whyNotInProfile(fault, profile);
 }

@@ -17,8 +17,9 @@ import { faultlineLine } from "../../reports/host/command-line.ts";
 import { UsageError } from "../../reports/host/exit-code.ts";
 import { replaceTextFile } from "../../reports/host/output.ts";
 import { knownSecrets } from "../../reports/host/secrets.ts";
+import { type AnyPlan, isGuestPlan } from "../../scenarios/plan/any-plan.ts";
 import { needsSimulator } from "../../scenarios/plan/faults/interrupt-faults.ts";
-import type { Plan, PlannedBuild } from "../../scenarios/plan/plan.ts";
+import type { EtcdTarget, Plan, PlannedBuild, StoreTarget } from "../../scenarios/plan/plan.ts";
 import { serialisePlan } from "../../scenarios/plan/plan-format.ts";
 import { isOnlySimulated } from "../../scenarios/run/checks/table.ts";
 import { isTimeUp } from "../../scenarios/run/time-up.ts";
@@ -33,7 +34,7 @@ import { buildNativeEtcds } from "../targets/etcd/etcd-builds.ts";
 import { presentBuildOf } from "../targets/etcd/native-members.ts";
 import { goCommandsOf } from "../targets/store/store-builds.ts";
 import { subjectOf } from "../targets/subject-of.ts";
-import { type GuestPlan, isGuestPlan, nativeOf } from "../world/target.ts";
+import { nativeOf } from "../world/target.ts";
 
 export interface DrillOrder {
   /** The directory of the simulated run. */
@@ -43,18 +44,21 @@ export interface DrillOrder {
   readonly signal: AbortSignal;
 }
 
+const isOfServer = (plan: AnyPlan | undefined): plan is Plan & { readonly target: EtcdTarget | StoreTarget } =>
+  isGuestPlan(plan) && { etcd: true, store: true, folder: false }[plan.target.kind];
+
 /** Returns undefined unless a drill is wanted, and the directory has a shrunk run of a Go server. */
 export async function tryAsDrill(order: DrillOrder): Promise<DrillTrial | undefined> {
   const failed = order.attemptsMax === 0 || order.signal.aborted ? undefined : readShrunk(order.path);
-  if (failed === undefined || !isGuestPlan(failed.plan) || failed.plan.folder !== undefined) return undefined;
+  if (failed === undefined || !isOfServer(failed.plan)) return undefined;
   const { plan } = failed;
-  if (plan.store === undefined && plan.builds.filter(({ members }) => members.length > 0).length > 1) {
+  if (plan.target.kind === "etcd" && plan.target.builds.filter(({ members }) => members.length > 0).length > 1) {
     return { problem: "a drill starts all members with one release" };
   }
   const check = failed.checks.find(({ verdict }) => verdict === "violated")?.name;
   if (isOnlySimulated(check)) return { problem: `a drill lacks the check ${check}` };
   try {
-    return await drill(causeOf(failed), plan, await binariesOf(plan, order), order);
+    return await drill(causeOf(failed), plan, await binariesOf(plan.target, order), order);
   } catch (error) {
     if (isTimeUp(order.signal)) return { problem: "the time limit of --search-s ended it" };
     if (order.signal.aborted) return { problem: "the command was interrupted" };
@@ -68,8 +72,9 @@ export async function tryAsDrill(order: DrillOrder): Promise<DrillTrial | undefi
 /** The command that drills the shrunk plan in a directory. Undefined unless that is the plan of a server. */
 export function drillLineOf(path: string): string | undefined {
   const plan = readShrunk(path)?.plan;
-  if (plan === undefined || !isGuestPlan(plan) || plan.folder !== undefined) return undefined;
-  const target = plan.store !== undefined || areOwn(plan.builds) ? [] : ["--target", subjectOf(plan).name];
+  if (!isOfServer(plan)) return undefined;
+  const isDefault = plan.target.kind === "store" || areOwn(plan.target.builds);
+  const target = isDefault ? [] : ["--target", subjectOf(plan.target).name];
   return faultlineLine(["drill", "--plan", planFileFor(plan, path), ...target]);
 }
 
@@ -86,13 +91,17 @@ function planFileFor(plan: Plan, path: string): string {
 }
 
 /** The binaries of etcd for the drill. Empty for a store and for Faultline's member. @throws BuildError */
-async function binariesOf(plan: GuestPlan, { progress, signal }: DrillOrder): Promise<readonly string[]> {
-  const { store, builds } = plan;
-  if (store !== undefined) {
-    requireSameCode(store.target, builds);
+async function binariesOf(
+  target: EtcdTarget | StoreTarget,
+  { progress, signal }: DrillOrder,
+): Promise<readonly string[]> {
+  const { builds } = target;
+  if (target.kind === "store") {
+    requireSameCode(target.store.target, builds);
     return [];
   }
-  if (nativeOf(plan) === undefined) return buildNativeEtcds(builds.map(sameSourceOf), buildObservers(progress, signal));
+  if (nativeOf(target) === undefined)
+    return buildNativeEtcds(builds.map(sameSourceOf), buildObservers(progress, signal));
   const changed = builds.find((build) => presentBuildOf(build).hash !== build.hash);
   if (changed !== undefined) throw new BuildError(`${changed.source} has changed since the simulation`);
   return areOwn(builds) ? [] : builds.map(({ source }) => source);

@@ -13,7 +13,7 @@ import type { CompiledScenario } from "../../reports/load/compile.ts";
 import { planOfFile, verifiedPlanOfFile } from "../../reports/load/load.ts";
 import { faultCountsOf } from "../../scenarios/history/figures.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
-import type { Plan } from "../../scenarios/plan/plan.ts";
+import { coreTarget, type Plan, traitsOfTarget } from "../../scenarios/plan/plan.ts";
 import type { Inquiry, Survey } from "../../scenarios/targets/folder/search/points.ts";
 import type { RunResult, Trace } from "../../scenarios/verdict/run-result.ts";
 import { doubtsIn } from "../../scenarios/verdict/untested.ts";
@@ -147,7 +147,8 @@ async function runGuestTask(
     const run = (launch?: Launcher) =>
       runOnGuests(plan, { ...mode, untilMs, verify, isAttempt: true, onProgress, launch }, task.inquiry);
     // Each run of another target has a new seed, so its programs would hardly repeat.
-    if (programs === undefined || remembering === undefined || verify || plan.folder === undefined) return run();
+    if (programs === undefined || remembering === undefined || verify || !traitsOfTarget(plan.target).hasPoints)
+      return run();
     rememberedRuns ??= new RememberedRuns();
     const tell = (remark: string) => onProgress({ phase: "start", atMs: 0, lines: [], remark });
     return rememberedRuns.make({ ...remembering, use: programs, run, tell });
@@ -241,7 +242,8 @@ function planOfTask(task: RunTask, { verify }: RunMode): object {
 export function originOf(task: RunTask, mode: RunMode): Pick<RunResult, "repeat" | "varied"> {
   const { scope, scenario, file, seed, variations, guest } = task;
   if (variations.length > 0) return { varied: true };
-  const builtIn = scopes[scope].isSmall ? ["--scope", scope] : guest?.folder ? [] : [scenario];
+  const { hasPoints } = traitsOfTarget(guest ?? coreTarget);
+  const builtIn = scopes[scope].isSmall ? ["--scope", scope] : hasPoints ? [] : [scenario];
   const source = file === undefined ? builtIn : ["--from", file.path];
   const subject = guest && subjectOf(guest);
   const target = subject === undefined ? [] : ["--target", subject.name, ...(subject.flags ?? [])];
@@ -251,6 +253,6 @@ export function originOf(task: RunTask, mode: RunMode): Pick<RunResult, "repeat"
     subject?.selection,
   );
   // All points of a folder have one seed, so only the plan repeats a single run.
-  if (guest?.folder !== undefined) return { repeat, varied: true };
+  if (hasPoints) return { repeat, varied: true };
   return repeat === repeatLine({ scenario, seed, world: "sim", target: "faultline" }) ? {} : { repeat };
 }

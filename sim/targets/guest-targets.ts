@@ -4,20 +4,31 @@
 
 import { existsSync } from "node:fs";
 import { isAbsolute } from "node:path";
+import { unreachable } from "../../core/index.ts";
 import { namesFolder } from "../../reports/campaign/flags.ts";
 import { ownBuildFiles } from "../../reports/host/bundles.ts";
 import { UsageError } from "../../reports/host/exit-code.ts";
 import { presentTargetOf } from "../../reports/load/compile-store.ts";
 import { parseFolderTarget } from "../../reports/load/folder-target.ts";
 import { type FindCertificates, readTestFolder } from "../../reports/load/test-folder.ts";
-import { type AnyPlan, isStepPlan } from "../../scenarios/plan/any-plan.ts";
-import type { Plan, PlannedFolder, PlannedStore } from "../../scenarios/plan/plan.ts";
+import { type AnyPlan, type GuestPlan, isGuestPlan, isStepPlan } from "../../scenarios/plan/any-plan.ts";
+import {
+  buildsIn,
+  coreTarget,
+  type EtcdTarget,
+  type HashedFile,
+  type Plan,
+  type PlannedBuild,
+  type PlannedStore,
+  type PlannedTarget,
+  storeIn,
+} from "../../scenarios/plan/plan.ts";
 import type { TestFolder } from "../../scenarios/targets/folder/folder.ts";
 import { clientsOf, placesOf, testMachine, victimsOf } from "../../scenarios/targets/folder/folder.ts";
 import { readSettings } from "../../scenarios/targets/folder/settings.ts";
 import { namesStore } from "../../scenarios/targets/store/store-name.ts";
 import { whyNoNativeGuests } from "../linux/support.ts";
-import { afterTrial, type GuestPlan, type GuestTarget, isGuestPlan, nativeOf } from "../world/target.ts";
+import { afterTrial, type GuestTarget, nativeOf } from "../world/target.ts";
 import { buildEtcds, buildsOfTarget, etcdSourcesOf } from "./etcd/etcd-builds.ts";
 import { nativeMembers, presentBuildOf } from "./etcd/native-members.ts";
 import { readComposeFolder } from "./folder/compose/compose-folder.ts";
@@ -52,12 +63,12 @@ export async function guestOfTarget(target = "faultline", kind?: GuestKind): Pro
   if (namesFolder(target)) return folderTargetOf(target, kind);
   if (namesStore(target)) return storeTargetOf(target, kind);
   const nativeBuild = nativeMembers.get(target);
-  if (nativeBuild !== undefined && (kind ?? "native") === "native") return { builds: [nativeBuild()] };
+  if (nativeBuild !== undefined && (kind ?? "native") === "native") return { kind: "etcd", builds: [nativeBuild()] };
   if (kind !== undefined) {
     throw new UsageError(`--guest ${kind} does not apply to --target ${target}: leave it out; ${otherUses[kind]}`);
   }
   const builds = await buildsOfTarget(target);
-  return builds && { builds };
+  return builds && { kind: "etcd", builds };
 }
 
 async function folderTargetOf(target: string, kind?: GuestKind): Promise<GuestTarget> {
@@ -109,10 +120,14 @@ function withDateOfEnvironment(folder: TestFolder): TestFolder {
  * @param target replaces the programs of the plan
  * @param used the files that the recorded run has read
  */
-export async function withPresentBuilds(plan: AnyPlan, target?: string, used?: Plan["projectFiles"]): Promise<AnyPlan> {
+export async function withPresentBuilds(
+  plan: AnyPlan,
+  target?: string,
+  used?: readonly HashedFile[],
+): Promise<AnyPlan> {
   const present = await withPresentPrograms(plan, target);
-  if (!isGuestPlan(present) || present.folder === undefined) return present;
-  const dated = afterNewerFiles(present, keptFolder(present.folder), used);
+  if (!isGuestPlan(present) || present.target.kind !== "folder") return present;
+  const dated = afterNewerFiles(present, keptFolder(present.target.folder), used);
   if (dated !== present)
     process.stderr.write("date     your files are newer than the plan, so its run begins after them\n");
   return dated;
@@ -123,16 +138,17 @@ export async function withPresentBuilds(plan: AnyPlan, target?: string, used?: P
  * store file or folder is not, so the result is undefined if `--target` has replaced it by another kind of target.
  */
 export function withAbilitiesOf(recorded: Plan, present: Plan): Plan | undefined {
-  if (recorded.folder !== undefined) return present.folder && present;
-  if (recorded.store === undefined) return recorded;
-  return present.store !== undefined && present.store.inProcess === recorded.store.inProcess ? present : undefined;
+  const { kind } = recorded.target;
+  const isAlike = present.target.kind === kind && storeIn(present)?.inProcess === storeIn(recorded)?.inProcess;
+  const loaded = isAlike ? present : undefined;
+  return { core: recorded, etcd: recorded, store: loaded, folder: loaded }[kind];
 }
 
 /** A user who asks for native guests accepts the loss of checks, also for the plans of an earlier fallback. */
 export function withoutNeed(plan: AnyPlan): AnyPlan {
-  if (!isGuestPlan(plan) || plan.store === undefined) return plan;
-  const { need: _accepted, ...store } = plan.store;
-  return { ...plan, store };
+  if (!isGuestPlan(plan) || plan.target.kind !== "store") return plan;
+  const { need: _accepted, ...store } = plan.target.store;
+  return { ...plan, target: { ...plan.target, store } };
 }
 
 async function withPresentPrograms(plan: AnyPlan, target: string | undefined): Promise<AnyPlan> {
@@ -148,27 +164,30 @@ async function withPresentPrograms(plan: AnyPlan, target: string | undefined): P
     if (!namesGuest(target)) return plan;
     throw new UsageError(`--target ${target} needs the plan of a cluster, not one of the scope ${plan.scope}`);
   }
-  if (plan.folder !== undefined && !namesFolder(target))
+  const recorded = plan.target;
+  if (recorded.kind === "folder" && !namesFolder(target))
     throw new UsageError(
-      `--target ${target} is no folder, but the plan runs the commands of ${plan.folder.target}: give that folder`,
+      `--target ${target} is no folder, but the plan runs the commands of ${recorded.folder.target}: give that folder`,
     );
-  const { builds: _builds, store: _store, folder: _folder, ...bare } = plan;
-  const guest: GuestTarget | undefined =
-    plan.store !== undefined && namesStore(target)
-      ? await storeTargetOf(target, plan.store.native && "native")
-      : await guestOfTarget(target);
+  // The commands of a folder are the load of its plan, so they stay.
+  const bare = recorded.kind === "folder" ? plan : { ...plan, target: coreTarget };
+  const store = storeIn(plan);
+  const guest =
+    store && namesStore(target) ? await storeTargetOf(target, store.native && "native") : await guestOfTarget(target);
   if (guest === undefined) return bare;
-  if (advice === undefined) tellOtherImages(plan.folder, guest.folder);
-  const adopted = asItRan(plan, subjectOf(afterTrial(guest, plan.store?.baseline)).adopt(bare));
-  if (plan.store !== undefined) tellOtherChecks(plan, adopted, target);
+  if (advice === undefined) tellOtherImages(recorded, guest);
+  const adopted = asItRan(plan, subjectOf(afterTrial(guest, store?.baseline)).adopt(bare));
+  if (store !== undefined) tellOtherChecks(plan, adopted, target);
   return adopted;
 }
 
 /** A replay uses the present images, because it must be able to confirm a fix. */
-function tellOtherImages(recorded: PlannedFolder | undefined, present: PlannedFolder | undefined): void {
-  if (recorded?.images === undefined || recorded.hash === present?.hash) return;
-  const changes = Object.entries(recorded.images).flatMap(([service, before]) => {
-    const now = present?.images?.[service] ?? before;
+function tellOtherImages(recorded: PlannedTarget, present: GuestTarget | PlannedTarget): void {
+  if (recorded.kind !== "folder" || present.kind !== "folder") return;
+  const { images, hash } = recorded.folder;
+  if (images === undefined || hash === present.folder.hash) return;
+  const changes = Object.entries(images).flatMap(([service, before]) => {
+    const now = present.folder.images?.[service] ?? before;
     return now === before ? [] : `the image of ${service} is now ${now.slice(0, 19)}, not ${before.slice(0, 19)}`;
   });
   const reason = changes.join("; ") || "the compose file, a variable, a mounted file or a command has changed";
@@ -182,24 +201,35 @@ function tellOtherChecks(recorded: Plan, present: Plan, target: string): void {
 }
 
 /** A plan keeps its need, and gets no class archives if it had none, also with a repaired server or file. */
-function asItRan<Changed extends Plan>(original: Plan, changed: Changed): Changed {
-  const { store } = changed;
-  if (store?.native === undefined || original.store === undefined) return changed;
-  const { classArchives: _unused, ...withoutArchives } = store.native;
-  const native = original.store.native?.classArchives ? store.native : withoutArchives;
-  const { need } = original.store;
-  return { ...changed, store: { ...store, native, ...(need && { need }) } };
+function asItRan(original: Plan, changed: Plan): Plan {
+  const { target } = changed;
+  const { need, native: recorded } = storeIn(original) ?? {};
+  if (target.kind !== "store" || target.store.native === undefined || original.target.kind !== "store") return changed;
+  const { classArchives: _unused, ...withoutArchives } = target.store.native;
+  const native = recorded?.classArchives ? target.store.native : withoutArchives;
+  return { ...changed, target: { ...target, store: { ...target.store, native, ...(need && { need }) } } };
 }
 
 /** @throws UsageError */
-async function withOwnTarget(plan: GuestPlan): Promise<GuestPlan> {
-  if (plan.folder !== undefined) {
-    const guest = await folderTargetOf(plan.folder.target);
-    return { ...subjectOf(guest).adopt(plan), builds: [] };
+async function withOwnTarget(plan: GuestPlan): Promise<Plan> {
+  const { target } = plan;
+  switch (target.kind) {
+    case "etcd":
+      return {
+        ...plan,
+        target: { ...target, builds: nativeOf(target) ? ownMembersOf(target) : await ownEtcdsOf(target) },
+      };
+    case "store":
+      return asItRan(plan, await withOwnStore(plan, target.store));
+    case "folder":
+      return subjectOf(await folderTargetOf(target.folder.target)).adopt(plan);
+    default:
+      return unreachable(target);
   }
-  if (plan.store !== undefined) return asItRan(plan, await withOwnStore(plan, plan.store));
-  if (nativeOf(plan) !== undefined) return withOwnMembers(plan);
-  const sources = plan.builds.map(({ source }) => source);
+}
+
+async function ownEtcdsOf({ builds }: EtcdTarget): Promise<PlannedBuild[]> {
+  const sources = builds.map(({ source }) => source);
   const missing = sources.find((source) => isAbsolute(source) && !existsSync(source));
   if (missing !== undefined) {
     throw new UsageError(
@@ -207,42 +237,39 @@ async function withOwnTarget(plan: GuestPlan): Promise<GuestPlan> {
     );
   }
   const present = await buildEtcds(sources);
-  return { ...plan, builds: plan.builds.map((old, position) => ({ ...old, ...present[position] })) };
+  return builds.map((old, position) => ({ ...old, ...present[position] }));
 }
 
-function withOwnMembers(plan: GuestPlan): GuestPlan {
-  const builds = plan.builds.map((old) => {
+const ownMembersOf = (target: EtcdTarget): PlannedBuild[] =>
+  target.builds.map((old) => {
     if (!isAbsolute(old.source) || existsSync(old.source)) return { ...old, ...presentBuildOf(old) };
-    const remedy = `give --target ${subjectOf(plan).name}`;
+    const remedy = `give --target ${subjectOf(target).name}`;
     throw new UsageError(`the plan ran on ${old.source}, which does not exist here: ${remedy}`);
   });
-  return { ...plan, builds };
-}
 
-async function withOwnStore(plan: GuestPlan, planned: PlannedStore): Promise<GuestPlan> {
-  const { store, builds } = await storeTargetOf(
-    presentTargetOf(planned),
-    planned.native ? "native" : planned.inProcess ? "process" : "wasm",
-  );
+async function withOwnStore(plan: Plan, planned: PlannedStore): Promise<Plan> {
+  const kind = planned.native ? "native" : planned.inProcess ? "process" : "wasm";
+  const target = afterTrial(await storeTargetOf(presentTargetOf(planned), kind), planned.baseline);
   const members = plan.members.map(({ name }) => name);
-  return afterTrial({ ...plan, store, builds: builds.map((build) => ({ ...build, members })) }, planned.baseline);
+  return { ...plan, target: { ...target, builds: target.builds.map((build) => ({ ...build, members })) } };
 }
 
 /** Tells if a build differs, because the run then differs too. */
-function tellChanges(recorded: GuestPlan, present: GuestPlan): void {
-  const { folder, store, builds } = recorded;
-  if (store !== undefined && store.hash !== present.store?.hash)
+function tellChanges(recorded: Plan, present: Plan): void {
+  const store = storeIn(recorded);
+  const builds = buildsIn(recorded);
+  if (store !== undefined && store.hash !== storeIn(present)?.hash)
     tellDifferentRun(`the code, the imports or the settings of ${store.target} have changed since the plan ran`);
-  for (const [position, { command, source, hash, native }] of present.builds.entries()) {
+  for (const [position, { command, source, hash, native }] of buildsIn(present).entries()) {
     if (store !== undefined)
       tellChange(`${command} (${source})`, builds.find((old) => old.command === command)?.hash, hash);
     else if (native === undefined) tellChange(`etcd@${source}`, builds[position]?.hash, hash);
   }
-  if (folder === undefined) tellDifferences(recorded, present);
-  else tellOtherImages(folder, present.folder);
+  if (recorded.target.kind === "folder") tellOtherImages(recorded.target, present.target);
+  else tellDifferences(recorded, present);
 }
 
-function tellDifferences(recorded: GuestPlan, present: GuestPlan): void {
+function tellDifferences(recorded: Plan, present: Plan): void {
   const differences = differencesOf(recorded, present);
   if (differences.length > 0)
     process.stderr.write(

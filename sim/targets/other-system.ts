@@ -3,14 +3,14 @@
  * guests then make other calls, so its run differs too.
  */
 
-import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
+import { type AnyPlan, isGuestPlan } from "../../scenarios/plan/any-plan.ts";
 import { type Architecture, architectureOf, type NativePrograms } from "../../scenarios/plan/plan.ts";
 import { processor } from "../linux/processor/current.ts";
-import { isGuestPlan, nativeOf } from "../world/target.ts";
+import { nativeOf } from "../world/target.ts";
 
 /** The architecture on which the native guests of a plan have run, unless it is that of this computer. */
 export function otherArchitectureOf(plan: AnyPlan): Architecture | undefined {
-  const native = isGuestPlan(plan) ? nativeOf(plan) : undefined;
+  const native = isGuestPlan(plan) ? nativeOf(plan.target) : undefined;
   const recorded = native && architectureOf(native);
   return recorded === processor.names.text ? undefined : recorded;
 }
@@ -30,7 +30,7 @@ export function adviceOnArchitecture(plan: AnyPlan): string | undefined {
 
 /** One clause for each difference between the systems of the two plans. Empty unless both have native guests. */
 export function differencesOf(recorded: AnyPlan, present: AnyPlan): readonly string[] {
-  const [before, now] = [recorded, present].map((plan) => (isGuestPlan(plan) ? nativeOf(plan) : undefined));
+  const [before, now] = [recorded, present].map((plan) => (isGuestPlan(plan) ? nativeOf(plan.target) : undefined));
   if (before === undefined || now === undefined) return [];
   const change = changeOfArchitecture(recorded);
   return change === undefined ? nativeDifferences(before, now) : [change];

@@ -1,10 +1,9 @@
 /*
  * Finds the scope that runs a plan. A browser cannot run Go servers, so it uses `scopes.ts` alone.
  */
-import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
+import { type AnyPlan, isGuestPlan } from "../../scenarios/plan/any-plan.ts";
 import type { PlanScope } from "../scopes/scope.ts";
 import { ownScopeOf } from "../scopes/scopes.ts";
-import { isGuestPlan } from "../world/target.ts";
 import { guestScope } from "./scope.ts";
 
 export const scopeOf = (plan: AnyPlan): PlanScope => (isGuestPlan(plan) ? guestScope : ownScopeOf(plan));

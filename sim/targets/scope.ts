@@ -2,11 +2,12 @@
  * The scope of simulated servers: runs, explains and shrinks their plans.
  */
 
+import { assert } from "../../core/index.ts";
 import { masked } from "../../reports/host/secrets.ts";
 import { beliefsText, roleText } from "../../scenarios/history/beliefs.ts";
 import type { TraceEvent } from "../../scenarios/history/trace.ts";
 import type { Possibilities } from "../../scenarios/plan/faults/counted-faults.ts";
-import type { Plan } from "../../scenarios/plan/plan.ts";
+import { buildsIn, type Plan, storeIn, traitsOfTarget } from "../../scenarios/plan/plan.ts";
 import { resultsOf } from "../../scenarios/run/checks/conclusion.ts";
 import { leaks } from "../../scenarios/run/checks/table.ts";
 import { possibilitiesOf } from "../../scenarios/search/generate/recipe.ts";
@@ -34,6 +35,7 @@ import { effectOfFaults } from "./folder/effect.ts";
 import { keptFolder } from "./folder/subject.ts";
 import { requireSoundInvariants } from "./store/guarded-run.ts";
 import { keptScript } from "./store/store-script.ts";
+import type { GuestSubject } from "./subject.ts";
 import { subjectOf } from "./subject-of.ts";
 
 type Observed<Options> = Options & Pick<WorldOptions, "onProgress" | "launch">;
@@ -41,11 +43,11 @@ type Observed<Options> = Options & Pick<WorldOptions, "onProgress" | "launch">;
 export const guestScope = {
   isSmall: false,
   run: async (plan: Plan, mode?: RunMode): Promise<RunResult> => (await runOnGuests(plan, mode)).result,
-  sizeOf: (plan: Plan) => (plan.commands ? sizeOfFolderPlan(plan) : sizeOf(plan)),
+  sizeOf: (plan: Plan) => (traitsOfTarget(plan.target).hasClients ? sizeOf(plan) : sizeOfFolderPlan(plan)),
   shrink: (smallest, failedRun) =>
-    smallest.plan.commands
-      ? shrinkFolderPlan(smallest)
-      : shrinkOnGuests(smallest, failedRun, (store) => keptScript(store).stored.facts),
+    traitsOfTarget(smallest.plan.target).hasClients
+      ? shrinkOnGuests(smallest, failedRun, (store) => keptScript(store).stored.facts)
+      : shrinkFolderPlan(smallest),
   explain: async (plan: Plan, mode?: Observed<RunMode>) => withoutSecrets(plan, await explain(plan, mode)),
   trace: async (plan: Plan, options: Observed<TraceOptions>) => withoutSecrets(plan, await traceOf(plan, options)),
   focus: focusedOn,
@@ -84,7 +86,8 @@ export async function runOnGuests(
 
 /** Each result and trace leaves this file through here, so no terminal, page or file gets a secret. */
 function withoutSecrets<Value>(plan: Plan, value: Value): Value {
-  const ofFolder = plan.folder === undefined ? [] : [plan.folder.target, ...keptFolder(plan.folder).commands];
+  const { target } = plan;
+  const ofFolder = target.kind === "folder" ? [target.folder.target, ...keptFolder(target.folder).commands] : [];
   return masked(value, [...namesOf(plan), ...ofFolder]);
 }
 
@@ -110,7 +113,7 @@ async function explain(plan: Plan, { onProgress }: Observed<RunMode> = defaultMo
         .filter(({ goroutines }) => goroutines.length > 0)
         .map((process) => blockedText(process, usual));
       const trace = ending.trace.filter(({ isRoutine, isLog }) => isLog ?? !isRoutine);
-      const recorder = plan.store === undefined ? undefined : world.trace;
+      const recorder = storeIn(plan) && world.trace;
       return {
         trace,
         whole: ending.trace,
@@ -177,7 +180,7 @@ async function checkedRunOf<Seen>(
 
 /** Only the limits of a store file can be raised, so the runs of etcd do not pay for this. */
 async function overrunOf(plan: Plan, runsOnAfter: string | undefined): Promise<Overrun | undefined> {
-  if (runsOnAfter === undefined || plan.store === undefined) return undefined;
+  if (runsOnAfter === undefined || storeIn(plan) === undefined) return undefined;
   return withWorld(plan, { runsOnAfter }, ({ overrun }) => overrun);
 }
 
@@ -197,17 +200,21 @@ async function withLeaksDecided(plan: Plan, result: Omit<RunResult, "wallMs">): 
 
 /** Members can change their release only if the target has several. */
 function possibilitiesOfPlan(plan: Plan): Possibilities {
-  const target = { builds: [], ...plan };
-  const { searched, profile } = subjectOf(target);
+  const { searched, profile } = subjectOfPlan(plan);
   const possible = possibilitiesOf(searched, profile);
   return {
     ...possible,
-    faults: possible.faults.filter((kind) => kind !== "changeRelease" || target.builds.length > 1),
+    faults: possible.faults.filter((kind) => kind !== "changeRelease" || buildsIn(plan).length > 1),
   };
 }
 
+function subjectOfPlan({ target }: Plan): GuestSubject {
+  assert(target.kind !== "core", "the plan of guests names their programs");
+  return subjectOf(target);
+}
+
 const withWorld = <Result>(plan: Plan, options: WorldOptions, look: (world: GuestWorld) => Result) =>
-  subjectOf({ builds: [], ...plan }).run(plan, options, look);
+  subjectOfPlan(plan).run(plan, options, look);
 
 async function traceOf(
   plan: Plan,

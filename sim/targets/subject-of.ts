@@ -16,14 +16,15 @@ import { storeSubject } from "./store/subject.ts";
 import type { GuestSubject } from "./subject.ts";
 
 /** New plans get hazards. Those of etcd as WebAssembly get none, because its topics are tuned to machines without them. */
-export function subjectOf({ builds, store, folder, fileSystem }: GuestTarget): GuestSubject {
-  if (folder !== undefined) return folderSubject(folder, fileSystem);
-  const subject = store === undefined ? etcdSubject(builds) : storeSubject(store, builds);
-  const hasHazards = store !== undefined || nativeOf({ builds }) !== undefined;
+export function subjectOf(target: GuestTarget): GuestSubject {
+  const { kind, fileSystem } = target;
+  if (kind === "folder") return folderSubject(target.folder, fileSystem);
+  const subject = kind === "store" ? storeSubject(target.store, target.builds) : etcdSubject(target);
+  const hasHazards = kind === "store" || nativeOf(target) !== undefined;
   const complete = (generated: Plan, named?: NamedFaults): Plan => ({
     ...subject.complete(generated, named),
     ...(hasHazards && { hazards: someHazards(new SimRandom(generated.seed).fork("hazards"), generated.features) }),
-    ...(store && { asksSeldom: true }),
+    ...(kind === "store" && { asksSeldom: true }),
     ...(fileSystem && { fileSystem }),
   });
   const planOf: GuestSubject["planOf"] = (scenario, seed, ofName = "none") => {

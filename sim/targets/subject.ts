@@ -18,6 +18,8 @@ export interface GuestSubject {
   readonly selection?: Variables | undefined;
   /** The flags with which `faultline sim` runs the same kind of guest again. Absent: none. */
   readonly flags?: readonly string[];
+  /** Its parts with their hashes. The shards of one campaign must have the same. */
+  readonly hashes: readonly string[];
   readonly profile: WorldProfile;
   /** The scenario among whose seeds a search chooses. */
   readonly searched: GuidedScenario;

@@ -4,7 +4,7 @@
 
 import type { Violation } from "../../scenarios/check/verdict.ts";
 import { isRepair } from "../../scenarios/plan/faults/faults.ts";
-import type { Plan } from "../../scenarios/plan/plan.ts";
+import { type Plan, storeIn } from "../../scenarios/plan/plan.ts";
 import type { Budgets } from "../../scenarios/run/budget/budgets.ts";
 import { excessOf } from "../../scenarios/run/budget/excess.ts";
 import { bytesPerMb } from "../../scenarios/run/budget/meter.ts";
@@ -17,14 +17,16 @@ const stackLinesMax = 40;
 const outOfMemory = /^fatal error: (?:runtime: )?out of memory/;
 
 /** Such a run shows what the target needs, so all its budgets are large. */
-export const isFaultless = ({ faults, commands }: Plan): boolean =>
-  faults.every(({ fault }) => isRepair(fault)) && !commands?.pointFaults.length && !commands?.destruction;
+export const isFaultless = ({ faults, target }: Plan): boolean =>
+  faults.every(({ fault }) => isRepair(fault)) &&
+  (target.kind !== "folder" || (target.commands.pointFaults.length === 0 && !target.commands.destruction));
 
 /** Each message that no node has sent is load. So is that of a command, but only for the services. */
 export function connectBudgets(budgets: Budgets, { nodes, budgetTerms }: GuestServer, { plan, timeline }: Stage): void {
   const meters = new Map(nodes.map(({ machine }) => [machine.ip, machine.meter]));
   budgets.terms = budgetTerms;
-  if (!isFaultless(plan)) budgets.enlarged = (plan.commands ?? plan.store?.baseline)?.largeBudgets ?? [];
+  const learned = plan.target.kind === "folder" ? plan.target.commands : storeIn(plan)?.baseline;
+  if (!isFaultless(plan)) budgets.enlarged = learned?.largeBudgets ?? [];
   timeline.onMessage = ({ from }, sizeBytes) => {
     const sender = meters.get(from);
     if (sender === undefined || sender.node === budgetTerms.tester) budgets.noteLoad(sizeBytes);

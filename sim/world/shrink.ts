@@ -8,7 +8,7 @@
 import type { Random } from "../../core/index.ts";
 import { findsHangs } from "../../scenarios/check/verdict.ts";
 import type { Fault, FaultOf } from "../../scenarios/plan/faults/faults.ts";
-import type { Plan, PlannedStore } from "../../scenarios/plan/plan.ts";
+import { type Plan, type PlannedStore, storeIn } from "../../scenarios/plan/plan.ts";
 import { roundsOf } from "../../scenarios/plan/rounds.ts";
 import { isInspection } from "../../scenarios/run/checks/table.ts";
 import { BestCuts, type Cut, type Cuts, weightOf } from "../../scenarios/search/shrink/best-cuts.ts";
@@ -50,7 +50,8 @@ export function* shrinkOnGuests(
   const { plan } = smallest;
   // A fault is identified by its object, which a scenario may use twice.
   smallest.plan = { ...plan, faults: plan.faults.map((planned) => ({ ...planned, fault: { ...planned.fault } })) };
-  const shrinking = new GuestShrinking(smallest, failedRun, plan.store && factsOf(plan.store));
+  const store = storeIn(plan);
+  const shrinking = new GuestShrinking(smallest, failedRun, store && factsOf(store));
   for (const attempt of shrinking.attempts()) {
     attempt.untilMs = shrinking.endMsOf(attempt.plan);
     yield attempt;

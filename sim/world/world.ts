@@ -10,7 +10,7 @@ import type { Goroutine } from "../../scenarios/history/logs/go-stacks.ts";
 import type { TraceEvent } from "../../scenarios/history/trace.ts";
 import { largeBudgets, simulatedBudgets } from "../../scenarios/plan/budget-limits.ts";
 import type { CriticalMoment } from "../../scenarios/plan/faults/moments.ts";
-import type { Plan } from "../../scenarios/plan/plan.ts";
+import { type Plan, storeIn, traitsOfTarget } from "../../scenarios/plan/plan.ts";
 import { Assertions } from "../../scenarios/run/assertions.ts";
 import { Budgets } from "../../scenarios/run/budget/budgets.ts";
 import type { NodeEvent } from "../../scenarios/run/events.ts";
@@ -43,7 +43,6 @@ import type { GuestNode } from "./node.ts";
 import { activityOf, RunLog, type RunPosition, type RunProgress } from "./run-log.ts";
 import type { GuestServer, ServerKind } from "./server.ts";
 import type { LogLine, Stage } from "./stage.ts";
-import { nativeOf } from "./target.ts";
 import { TraceRecorder } from "./trace-recorder.ts";
 
 export interface WorldOptions {
@@ -185,7 +184,7 @@ export class GuestWorld<Described extends GuestServer = GuestServer> implements 
       calm: this.calm,
       run: (again, repetition) => this.run.repeat(again, repetition),
     };
-    const isCounted = nativeOf(plan) === undefined || plan.folder === undefined;
+    const isCounted = traitsOfTarget(plan.target).hasClients;
     this.leaks = isCounted ? new LeakSearch(leakWorld) : undefined;
     this.run = new Run(plan, this.server, {
       ...{ nowMs, later: timeline.later, launch, logs: this.logs, mask: masked },
@@ -208,7 +207,7 @@ export class GuestWorld<Described extends GuestServer = GuestServer> implements 
 
   /** Whether its nodes are scripts in this thread. */
   get isInProcess(): boolean {
-    return this.plan.store?.inProcess === true;
+    return storeIn(this.plan)?.inProcess === true;
   }
 
   get isOver(): boolean {

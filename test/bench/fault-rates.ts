@@ -6,13 +6,13 @@ import { spawnSync } from "node:child_process";
 import type { SearchSummary } from "../../chaos/cli/drill/summary.ts";
 import { faultlineCommand } from "../../chaos/cluster/programs.ts";
 import type { HistoryEvent } from "../../scenarios/history/history.ts";
+import { isGuestPlan } from "../../scenarios/plan/any-plan.ts";
 import { faultNames, faultTable } from "../../scenarios/plan/faults/faults.ts";
 import { PlanSearch } from "../../scenarios/search/plan-search.ts";
 import { SimRandom } from "../../sim/machine/random.ts";
 import { defaultMode } from "../../sim/scopes/scope.ts";
 import { guestOfTarget } from "../../sim/targets/guest-targets.ts";
 import { subjectOf } from "../../sim/targets/subject-of.ts";
-import { isGuestPlan } from "../../sim/world/target.ts";
 import { cpuS } from "./cost/cpu-time.ts";
 
 /** Without stalls, of which a history has hundreds, and without the moments that only lead to a fault. */

@@ -2,13 +2,14 @@
  * Exact replay: the kept plans of one release of etcd have the same digests on every machine. `.ci/run` runs this file.
  * FAULTLINE_REWRITE=1 records the digests again.
  */
+
 import assert from "node:assert";
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { beforeAll, describe, expect, test } from "vitest";
 import { readPlanFile } from "../../reports/files/plan-file.ts";
+import { isGuestPlan } from "../../scenarios/plan/any-plan.ts";
 import { buildsOfTarget } from "../../sim/targets/etcd/etcd-builds.ts";
-import { isGuestPlan } from "../../sim/world/target.ts";
 import { printedBy } from "../kit/printed.ts";
 import { run } from "../kit/run-command.ts";
 import { temporaryFolder } from "../kit/temporary-folder.ts";

@@ -6,6 +6,7 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { Option } from "commander";
+import { unreachable } from "../../../core/index.ts";
 import { shellWord } from "../../../core/text.ts";
 import { runCampaign } from "../../../reports/campaign/campaign.ts";
 import {
@@ -31,7 +32,7 @@ import { compileNode } from "../../../reports/load/compile-node.ts";
 import { compileStore, presentTargetOf, storePathOf } from "../../../reports/load/compile-store.ts";
 import { readTestFolder } from "../../../reports/load/test-folder.ts";
 import { isStepPlan } from "../../../scenarios/plan/any-plan.ts";
-import type { Plan } from "../../../scenarios/plan/plan.ts";
+import { coreTarget, type Plan, type PlannedTarget } from "../../../scenarios/plan/plan.ts";
 import { isTimeUp } from "../../../scenarios/run/time-up.ts";
 import { Interruption } from "../../cluster/process/interruption.ts";
 import {
@@ -152,11 +153,25 @@ Examples:
   faultline drill steady --target 127.0.0.1:2379,127.0.0.1:22379
 `;
 
+/** A drill cannot run the builds of a simulated etcd, so their plan runs on Faultline's members. */
+function defaultTargetOf(target: PlannedTarget): string {
+  switch (target.kind) {
+    case "core":
+    case "etcd":
+      return "faultline";
+    case "store":
+      return presentTargetOf(target.store);
+    case "folder":
+      return target.folder.target;
+    default:
+      return unreachable(target);
+  }
+}
+
 async function drill(names: readonly string[], given: GivenFlags, argv: readonly string[]): Promise<number> {
   const plan = given.plan === undefined ? undefined : readPlan(given, given.plan, [...names, ...(given.from ?? [])]);
   if (plan !== undefined) checkPlanOfProcedure(plan, given);
-  const text =
-    given.target ?? plan?.folder?.target ?? (plan?.store === undefined ? "faultline" : presentTargetOf(plan.store));
+  const text = given.target ?? defaultTargetOf(plan?.target ?? coreTarget);
   const storeFiles: string[] = [];
   const folder = namesFolder(text) ? readTestFolder(text) : undefined;
   if (folder?.sharesLocalhost)
@@ -173,7 +188,7 @@ async function drill(names: readonly string[], given: GivenFlags, argv: readonly
     return compiled;
   });
   if ("problem" in target) throw new UsageError(target.problem);
-  if (plan?.commands !== undefined && target.survey === undefined)
+  if (plan?.target.kind === "folder" && target.survey === undefined)
     throw new UsageError(`--plan ${given.plan} runs the commands of a folder: give that folder as --target`);
   const { network = target.prefersNamespaces === true ? "auto" : "proxy" } = given;
   const flags = { ...applyNoShrink(given), network };

@@ -11,7 +11,7 @@ import { readRun } from "../../../reports/files/read-run.ts";
 import { rewriteReport } from "../../../reports/files/rewrite-report.ts";
 import { writeShrunk } from "../../../reports/files/run-directory.ts";
 import { simulatorScript } from "../../../reports/page/scripts.ts";
-import type { Plan } from "../../../scenarios/plan/plan.ts";
+import { type Plan, traitsOfTarget } from "../../../scenarios/plan/plan.ts";
 import { roundsOf } from "../../../scenarios/plan/rounds.ts";
 import { failureOf } from "../../../scenarios/search/shrink/first-sign.ts";
 import { suspectedRounds, withOnly, withRoles } from "../../../scenarios/search/shrink/round-cuts.ts";
@@ -22,7 +22,8 @@ import type { RunResult } from "../../../scenarios/verdict/run-result.ts";
 import { focusedOn } from "../../../scenarios/verdict/signature/causes.ts";
 import { type DrillOptions, drillOne, repeatCommandOf } from "../../drill/record/drill-plans.ts";
 
-const sizeOf = (plan: Plan): number => (plan.commands ? sizeOfFolderPlan(plan) : sizeOfLoad(plan));
+const sizeOf = (plan: Plan): number =>
+  traitsOfTarget(plan.target).hasClients ? sizeOfLoad(plan) : sizeOfFolderPlan(plan);
 
 /** As in the simulator, the page of a shrunk failure shows the last run of its smallest plan. */
 export const drilledWorld = (options: DrillOptions): World<Plan> => ({
@@ -84,7 +85,8 @@ export async function reduce(
   likely: readonly Plan[] = [],
 ) {
   const smallest = new SmallestPlan(given);
-  for (const attempt of given.commands ? shrinkFolderPlan(smallest) : shrinkSlowPlan(smallest, likely)) {
+  const { hasClients } = traitsOfTarget(given.target);
+  for (const attempt of hasClients ? shrinkSlowPlan(smallest, likely) : shrinkFolderPlan(smallest)) {
     if (leftMs() <= (repeatsMax + 1) * (plannedMsOf(smallest.plan) + overheadMs)) break;
     attempt.fails = (await fails(attempt.plan)) === true;
   }
@@ -101,7 +103,7 @@ export async function reduce(
 const plannedMsOf = ({ phases: { safetyMs, faultsMs = safetyMs } }: Plan): number => Math.min(safetyMs, faultsMs);
 
 /** The size of a plan in words. */
-const sizeText = ({ phases, faults, clients, watches, commands }: Plan): string =>
-  commands
-    ? `${counted(faults.length + commands.pointFaults.length, "fault")}, ${counted(commands.starts.length, "command")}`
+const sizeText = ({ phases, faults, clients, watches, target }: Plan): string =>
+  target.kind === "folder"
+    ? `${counted(faults.length + target.commands.pointFaults.length, "fault")}, ${counted(target.commands.starts.length, "command")}`
     : `${phases.safetyMs} ms, ${counted(faults.length, "fault")}, ${counted(clients.flatMap(({ calls }) => calls).length, "call")}, ${counted(watches.length, "watcher")}`;

@@ -10,7 +10,7 @@ import type { HistoryEvent } from "../../../scenarios/history/history.ts";
 import type { Tested } from "../../../scenarios/history/tested.ts";
 import type { Fault } from "../../../scenarios/plan/faults/faults.ts";
 import { allAbilitiesOf } from "../../../scenarios/plan/faults/interrupt-faults.ts";
-import type { Plan } from "../../../scenarios/plan/plan.ts";
+import { type Plan, traitsOfTarget } from "../../../scenarios/plan/plan.ts";
 import { precedesExcess, resultsOfExcess } from "../../../scenarios/run/budget/excess.ts";
 import { gapsInRealTime } from "../../../scenarios/run/checks/crashes.ts";
 import { lacksInRealTime } from "../../../scenarios/run/checks/row.ts";
@@ -229,7 +229,7 @@ class DrillWorld {
     this.#recordSettings();
     const observed = { cluster, nowMs: this.#nowMs, record: run.record };
     // The machines of a folder have no roles.
-    if (plan.commands === undefined)
+    if (traitsOfTarget(plan.target).hasClients)
       this.#roles = new RoleObserver(observed, this.#target.foreign?.machines.cycle?.slowness);
     // A member may have ended since it was ready.
     for (const name of members.filter((each) => processes?.stateOf(each) === "down")) {
@@ -327,7 +327,9 @@ class DrillWorld {
       },
     });
     const story =
-      plan.commands && result.verdict === "violated" && withHistoryCalls(storyOf(history, plan, []), result);
+      plan.target.kind === "folder" &&
+      result.verdict === "violated" &&
+      withHistoryCalls(storyOf(history, plan, []), result);
     return {
       ...result,
       ...impact?.figures,

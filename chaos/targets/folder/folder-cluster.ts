@@ -21,6 +21,7 @@ import { type TestFolder, testMachine } from "../../../scenarios/targets/folder/
 import { FolderRun } from "../../../scenarios/targets/folder/run/folder-run.ts";
 import type { Course } from "../../../scenarios/targets/folder/run/long-outages.ts";
 import type { CommandObserver, RunningCommand } from "../../../scenarios/targets/folder/run/port.ts";
+import { commandsIn } from "../../../scenarios/targets/folder/search/plans.ts";
 import type { Untested } from "../../../scenarios/verdict/untested.ts";
 import { ClusterError, RecurringError } from "../../cluster/cluster-error.ts";
 import type { Command } from "../../cluster/link/links.ts";
@@ -141,7 +142,7 @@ export class FolderCluster extends Cluster {
       onFirstEnd,
       runService: (name) => this.#runService(name),
       historyFile: historyFileIn(this.#notes),
-      setUp: (first) => this.#setUp(first, plan.commands?.destruction),
+      setUp: (first) => this.#setUp(first, commandsIn(plan).destruction),
       destroyData: (name, how) => workOf(() => this.#destroyData(name, how)),
       ...(this.#seesPoints && {
         points: drillPointsOf(plan, this.#processes.servedDisks, { onPoint, watch: (work) => this.#watch(work) }),

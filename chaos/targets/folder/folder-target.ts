@@ -13,7 +13,7 @@ import { testMachine } from "../../../scenarios/targets/folder/folder.ts";
 import { pointFaultsWith } from "../../../scenarios/targets/folder/point-fault-table.ts";
 import type { Course } from "../../../scenarios/targets/folder/run/long-outages.ts";
 import { compareWithControls, revised } from "../../../scenarios/targets/folder/search/controls.ts";
-import { commandsIn, misfitOf } from "../../../scenarios/targets/folder/search/plans.ts";
+import { folderIn, misfitOf } from "../../../scenarios/targets/folder/search/plans.ts";
 import { roundsScenarioOf } from "../../../scenarios/targets/folder/search/rounds.ts";
 import type { Untested } from "../../../scenarios/verdict/untested.ts";
 import { OptionError } from "../../cluster/cluster-error.ts";
@@ -116,11 +116,12 @@ function adopt(plan: Plan, folder: TestFolder, whyNoPoints: string | undefined):
   const { target, hash, services } = folder;
   const misfit = misfitOf(plan, folder);
   if (misfit !== undefined) return { problem: `${target} does not fit: ${misfit}; give the target on which it ran` };
-  if (commandsIn(plan).pointFaults.length > 0 && (plan.folder?.native !== undefined || services.length > 0))
+  const { commands, folder: recorded } = folderIn(plan);
+  if (commands.pointFaults.length > 0 && (recorded.native !== undefined || services.length > 0))
     return { problem: "the plan names a point of the simulator, which a drill cannot find; use faultline replay" };
-  const [first] = commandsIn(plan).pointFaults;
+  const [first] = commands.pointFaults;
   if (first && whyNoPoints) return { problem: `the plan cannot have its fault ${first.by}: ${whyNoPoints}` };
-  return { ...plan, folder: { target, hash } };
+  return { ...plan, target: { kind: "folder", folder: { target, hash }, commands } };
 }
 
 /** The faults that the simulator gives this folder, and this drill does not. */

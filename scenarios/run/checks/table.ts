@@ -5,7 +5,7 @@
 
 import { allChecks } from "../../check/all.ts";
 import type { CheckName } from "../../plan/checks.ts";
-import type { Plan } from "../../plan/plan.ts";
+import { type Plan, traitsOfTarget } from "../../plan/plan.ts";
 import { assertions } from "./assertions.ts";
 import { crashes } from "./crashes.ts";
 import { exceptions } from "./exceptions.ts";
@@ -48,8 +48,8 @@ export const nodeChecks: readonly NodeCheck[] = [
 ];
 
 /** The other rows need clients of Faultline's own, which the plan of a folder lacks. */
-export const nodeChecksOf = ({ commands }: Pick<Plan, "commands">): readonly NodeCheck[] =>
-  commands === undefined ? nodeChecks : [crashes, assertions, exceptions, shutdowns];
+export const nodeChecksOf = ({ target }: Plan): readonly NodeCheck[] =>
+  traitsOfTarget(target).hasClients ? nodeChecks : [crashes, assertions, exceptions, shutdowns];
 
 const partsOfHistoryChecks = new Map<string, NonNullable<CheckFacts["parts"]>>([
   [

@@ -6,7 +6,7 @@
 import { defaultMemberConfig, type MemberConfig, type Random } from "../../../core/index.ts";
 import { mayDoubtDisk } from "../../plan/doubted-disk.ts";
 import type { LinkParameters } from "../../plan/faults/faults.ts";
-import { type Plan, type PlannedMember, planFormat, planVersion } from "../../plan/plan.ts";
+import { coreTarget, type Plan, type PlannedMember, planFormat, planVersion } from "../../plan/plan.ts";
 import { type Pace, profiles, type WorldProfile } from "../../plan/profile.ts";
 import type { GenerationContext, Scenario, Variant, World } from "../../plan/scenario.ts";
 import { between, oneOf, someOf, withProbability } from "../../random-values.ts";
@@ -65,6 +65,7 @@ export function generatePlan(
     version: planVersion,
     scenario: scenario.name,
     seed,
+    target: coreTarget,
     members: names.map((name) => {
       const member = generateMember(scenario, root.fork(`member/${name}`), { name, config, overrides, profile });
       return spares.includes(name) ? { ...member, joins: true } : member;

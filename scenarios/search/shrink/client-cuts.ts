@@ -1,7 +1,7 @@
 /*
  * Merges clients. A search gives each series of calls a client of its own, so clients can be a third of the parts of a plan.
  */
-import type { Plan, PlannedCall, PlannedClient } from "../../plan/plan.ts";
+import { type Plan, type PlannedCall, type PlannedClient, traitsOfTarget } from "../../plan/plan.ts";
 import { someOf } from "../../random-values.ts";
 import { type Cut, readableParts } from "./best-cuts.ts";
 import type { FailedPlan } from "./failed-plan.ts";
@@ -53,7 +53,7 @@ function withAlikeClientsMerged(plan: Plan, failure: Failure): Plan | undefined 
 
 /** Splits a client of a store into one for each node that it has called. Each stays there, whichever calls it gains. */
 function byMember({ firstAt: _, ...client }: PlannedClient, plan: Plan, failure: Failure): PlannedClient[] {
-  if (plan.store === undefined || client.followsLog) return [client];
+  if (traitsOfTarget(plan.target).hasEtcdApi || client.followsLog) return [client];
   const names = homesOf(plan, failure);
   const called = new Map(failure.history.flatMap((it) => (it.type === "call" ? [[it.id, it.member]] : [])));
   return names.flatMap((name, home) => {

@@ -6,6 +6,7 @@
 import { checkRun, prefixBudget } from "../../check/check-run.ts";
 import { findsHangs, type Violation } from "../../check/verdict.ts";
 import type { HistoryEvent } from "../../history/history.ts";
+import { traitsOfTarget } from "../../plan/plan.ts";
 import { PlanClock } from "../../verdict/plan-clock.ts";
 import type { RunResult } from "../../verdict/run-result.ts";
 import { findingsOf } from "../../verdict/signature/causes.ts";
@@ -24,8 +25,9 @@ export function failureOf(run: RunResult): Failure {
   const violation = first && check.name === "progress" ? { ...first, calls: [] } : first;
   const clock = new PlanClock(run.plan, run.history);
   const history = run.history.map((it) => (it.type === "meta" ? it : { ...it, atMs: clock.plannedMsOf(it.atMs) }));
+  const { hasEtcdApi } = traitsOfTarget(run.plan.target);
   const [shownMs, brokenMs] = [
-    violation?.endedAtMs ?? (run.plan.store ? lastAnswerMs(run, violation) : firstSignMs(run)),
+    violation?.endedAtMs ?? (hasEtcdApi ? firstSignMs(run) : lastAnswerMs(run, violation)),
     violation?.atMs,
   ].map((ms) => ms && clock.plannedMsOf(ms));
   const isHalt = check !== undefined && findsHangs(check) && violation?.calls.length === 0;
@@ -33,7 +35,7 @@ export function failureOf(run: RunResult): Failure {
   return {
     history,
     violation: violation && withLastOrdered(violation),
-    shownMs: shownMs ?? (isHalt || run.plan.store === undefined ? undefined : brokenMs),
+    shownMs: shownMs ?? (isHalt || hasEtcdApi ? undefined : brokenMs),
     haltedMs: isHalt && wroteMs < run.plan.phases.safetyMs ? wroteMs : undefined,
     reachedMs: clock.reachedMs,
     events: eventsOfFaults(run.plan, history),

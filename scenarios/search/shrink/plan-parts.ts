@@ -8,7 +8,7 @@ import { pageBytes } from "../../disk/pages.ts";
 import { type CallEvent, type FaultEvent, type HistoryEvent, isKv } from "../../history/history.ts";
 import { isRole } from "../../plan/faults/fault-fields.ts";
 import { type Fault, faultTable, isRepair, type PlannedFault, repairOf } from "../../plan/faults/faults.ts";
-import type { Plan, PlannedCall, PlannedOperation } from "../../plan/plan.ts";
+import { type Plan, type PlannedCall, type PlannedOperation, traitsOfTarget } from "../../plan/plan.ts";
 import type { Snapshot } from "../../verdict/run-result.ts";
 import { operationsIn } from "../../verdict/signature/circumstances.ts";
 import { acknowledgedWritesOf } from "../../verdict/signature/halts.ts";
@@ -101,7 +101,7 @@ export const keyOf = (operation: PlannedOperation | CallEvent["operation"]): str
 };
 
 /** A read or a refused call seldom changes what follows. A rare call, such as a compaction, often does. */
-function callParts({ clients, store }: Plan, failure: Failure): Part[] {
+function callParts({ clients, target }: Plan, failure: Failure): Part[] {
   const { history, violation } = failure;
   const evidenceMs = evidenceTimesOf(failure);
   const made = new Set(history.flatMap((it) => (it.type === "call" ? it.id : [])));
@@ -121,7 +121,8 @@ function callParts({ clients, store }: Plan, failure: Failure): Part[] {
     const ofKind = (idle.has(call.id) ? 0.05 : 1) / Math.sqrt(counts.get(kindOf(call)) ?? 1);
     const ofKey = key === undefined || keys.size === 0 || keys.has(key) ? 1 : 0.25;
     // Rights last, so the time of their change says nothing.
-    const ofTime = op === "auth" ? 1 : nearnessTo(evidenceMs, call.atMs, store ? 2_000 : 200);
+    const ofTime =
+      op === "auth" ? 1 : nearnessTo(evidenceMs, call.atMs, traitsOfTarget(target).hasEtcdApi ? 200 : 2_000);
     return {
       ...{ id: callIdOf(call), family: "call", atMs: call.atMs },
       groups: [op, `client ${call.client}`, `key ${key}`, ...(idle.has(call.id) ? ["idle"] : [])],

@@ -6,8 +6,14 @@
 import { memberConfigFields } from "../../../core/index.ts";
 import { compareText } from "../../history/operations.ts";
 import { isRepair } from "../../plan/faults/faults.ts";
-import type { Plan, PlannedCall, PlannedMember, PlannedOperation } from "../../plan/plan.ts";
-import { checkPlan } from "../../plan/plan-format.ts";
+import {
+  type Plan,
+  type PlannedCall,
+  type PlannedMember,
+  type PlannedOperation,
+  traitsOfTarget,
+} from "../../plan/plan.ts";
+import { checkPlan, toStored } from "../../plan/plan-format.ts";
 import { isOfStore, storeWorkloadOf } from "../../workloads/index.ts";
 import { shortenedValue } from "../../workloads/large-values.ts";
 import type { Attempts, PlanList, SmallestPlan } from "./smallest-plan.ts";
@@ -107,7 +113,8 @@ export const callsOf = (clients: Plan["clients"]) =>
   clients.flatMap(({ calls }) => calls).sort((a, b) => a.atMs - b.atMs || a.id - b.id);
 
 /** Undefined for a plan that could not be read again, such as one that restores a disk without its copy. */
-export const readable = (plan: Plan): Plan | undefined => (checkPlan({ ...plan, clients: [] }).ok ? plan : undefined);
+export const readable = (plan: Plan): Plan | undefined =>
+  checkPlan(toStored({ ...plan, clients: [] })).ok ? plan : undefined;
 
 /** Halves the fault phase repeatedly, and removes the faults after its end. */
 function* shortenFaultPhase(smallest: SmallestPlan<Plan>): Attempts<Plan> {
@@ -220,10 +227,10 @@ export function* simplifyCalls(smallest: SmallestPlan<Plan>): Attempts<Plan> {
   }
 }
 
-function simplerOperations(operation: PlannedOperation, { store }: Plan): readonly PlannedOperation[] {
+function simplerOperations(operation: PlannedOperation, { target }: Plan): readonly PlannedOperation[] {
   if (isOfStore(operation)) return storeWorkloadOf(operation).simplerOf?.(operation) ?? [];
   // A store may lack the calls into which those of etcd would be simplified.
-  if (store !== undefined) return [];
+  if (!traitsOfTarget(target).hasEtcdApi) return [];
   if (operation.op === "txn") return [...operation.success, ...operation.failure];
   if (operation.op !== "range") return [];
   const plain = { op: "range", key: operation.key } as const;

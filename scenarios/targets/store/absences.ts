@@ -8,6 +8,7 @@
 
 import { type CheckResult, runCompleteCheck, unknownResult } from "../../check/verdict.ts";
 import type { HistoryEvent } from "../../history/history.ts";
+import { storeIn } from "../../plan/plan.ts";
 import type { RunResult } from "../../verdict/run-result.ts";
 import { verdictOfRun } from "../../verdict/run-verdict.ts";
 import type { UnmetNeed } from "../../verdict/unmet-need.ts";
@@ -106,7 +107,7 @@ export class Absences {
     if (all.length === 0) return run;
     const errors = errorsIn(run.history);
     const shown = all.filter(({ isFatal, mark }) => isFatal || errors.some((text) => mentions(text, mark)));
-    const tolerated = run.plan.store?.baseline?.doesWithout ?? [];
+    const tolerated = storeIn(run.plan)?.baseline?.doesWithout ?? [];
     const isTolerated = (it: Met): boolean => tolerated.includes(it.action) && !it.hasEffect && !it.precedesExit;
     const suspects = all.filter((it) => !this.#isProbe(it) && !isTolerated(it));
     const cause = likeliestOf(shown) ?? likeliestOf(suspects);

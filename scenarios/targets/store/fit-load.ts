@@ -11,6 +11,7 @@ import {
   type PlannedCall,
   type PlannedClient,
   type PlannedOperation,
+  storeIn,
 } from "../../plan/plan.ts";
 import type { Pace } from "../../plan/profile.ts";
 import { someOf } from "../../random-values.ts";
@@ -184,7 +185,7 @@ function operationOn(
   if (write.op === "deleteRange" && isEarly && deleted.has(key)) return [write];
   const given = write.op === "put" ? write.value : `v${id}d`;
   // A plan that has run in the simulator must repeat exactly.
-  const value = plan.store === undefined ? valueOn(given, id, store) : given;
+  const value = storeIn(plan) === undefined ? valueOn(given, id, store) : given;
   if (operation.op === "txn" && has.includes("compareAndSet")) {
     const comparesValue = operation.compares[0]?.target === "value" && !deleted.has(key);
     return [compareAndSet(key, comparesValue ? "last-seen" : "absent", value)];

@@ -6,6 +6,7 @@ import { withRemedies } from "../../check/remedies.ts";
 import type { Violation } from "../../check/verdict.ts";
 import type { HistoryEvent } from "../../history/history.ts";
 import type { AnyPlan } from "../../plan/any-plan.ts";
+import { storeIn } from "../../plan/plan.ts";
 import { exitTakesMsMax, stopsWithinMs } from "../../run/process-exit.ts";
 import { patience } from "../../run/run-on.ts";
 import { callMsOf } from "../../run/session/final.ts";
@@ -62,8 +63,7 @@ export function withOverrun<Run extends Pick<RunResult, "checks" | "history"> & 
 ): Run {
   if (overrun === undefined) return run;
   // The measurement writes short values, so a server that refuses large ones would seem to be slow.
-  const plan: AnyPlan | undefined = run.plan;
-  const refusesValues = plan !== undefined && "store" in plan && plan.store?.baseline?.refusedValue !== undefined;
+  const refusesValues = run.plan !== undefined && storeIn(run.plan)?.baseline?.refusedValue !== undefined;
   if (refusesValues && overrun.rule === "no-progress" && overrun.hasRecovered) return run;
   const hadSilence = run.history.some(
     (it) => it.type === "fault" && it.fault === "silenceConnections" && it.result === "done",

@@ -9,7 +9,7 @@ import { isRole } from "../../plan/faults/fault-fields.ts";
 import { type Fault, isRepair } from "../../plan/faults/faults.ts";
 import { withoutPowerLoss } from "../../plan/faults/interrupt-faults.ts";
 import type { CriticalMoment } from "../../plan/faults/moments.ts";
-import type { Plan } from "../../plan/plan.ts";
+import { coreTarget, type Plan } from "../../plan/plan.ts";
 import { type Pace, profiles } from "../../plan/profile.ts";
 import { hasRoles, resolveGroups } from "../../run/faults/partition-groups.ts";
 import { fileSteps } from "../../search/generate/fault-classes.ts";
@@ -59,7 +59,7 @@ export function planOnStore(
   }
   const load = loadOnStore(plan, store, randomOf, pace);
   if ("problem" in load) return load;
-  const { format, version, scenario, seed, link, syncMs, phases, features, builds, schedule } = plan;
+  const { format, version, scenario, seed, link, syncMs, phases, features, target, schedule } = plan;
   const { safetyMs, awaitsRestarts, faultsMs } = phases;
   const { checks } = load;
   const { fileSystem = store.fileSystem } = plan;
@@ -73,7 +73,7 @@ export function planOnStore(
     ...(plan.asksSeldom && { asksSeldom: true }),
     ...(fileSystem && { fileSystem }),
     ...(schedule !== undefined && { schedule }),
-    ...(plan.store && builds && { builds, store: plan.store }),
+    target: target.kind === "store" ? target : coreTarget,
     members: names.map((name) => ({ name, config: {}, clockOffsetMs: 0, clockDriftPpm: 0 })),
     clients: load.clients.map((it) => ({ ...it, timeoutMs: Math.max(it.timeoutMs, store.limits?.callMs ?? 0) })),
     phases: {

@@ -11,7 +11,7 @@ import childProcess from "node:child_process";
 import { Console } from "node:console";
 import os from "node:os";
 import { Writable } from "node:stream";
-import type { Plan } from "../../../scenarios/plan/plan.ts";
+import type { Plan, PlannedStore } from "../../../scenarios/plan/plan.ts";
 import type { Timeline } from "../../machine/timeline.ts";
 import { probeForProcesses } from "../in-process/globals.ts";
 import { ScriptHost } from "../in-process/host.ts";
@@ -57,9 +57,9 @@ export class ClientSandbox {
   #isInTicks = false;
 
   /** @throws NodeReleaseError */
-  constructor(plan: Pick<Plan, "seed" | "store">, observer: SandboxObserver) {
+  constructor(plan: Pick<Plan, "seed"> & Pick<PlannedStore, "inProcess">, observer: SandboxObserver) {
     for (const probe of [fetchInternals, randomIntCache, nativeFiles, clientSocketInternals]) probe();
-    if (plan.store?.inProcess) probeForProcesses();
+    if (plan.inProcess) probeForProcesses();
     // This module keeps the timers that it finds when it is loaded.
     process.getBuiltinModule("node:http2");
     const { onUncaught } = observer;

@@ -3,7 +3,7 @@
  */
 import { type Input, type Member, type Output, startMember } from "../../../core/index.ts";
 import type { Fault } from "../../../scenarios/plan/faults/faults.ts";
-import { type Plan, planFormat, planVersion } from "../../../scenarios/plan/plan.ts";
+import { coreTarget, type Plan, planFormat, planVersion } from "../../../scenarios/plan/plan.ts";
 import type { StartMember } from "../cluster/machine/host-world.ts";
 import type { MemberHost } from "../cluster/machine/member-host.ts";
 import { World } from "../cluster/world.ts";
@@ -132,6 +132,7 @@ function planOf({ members, settings }: ServerSetup, seed: number): Plan {
     seed,
     members: memberNames.slice(0, members).map((name) => ({ name, config, clockOffsetMs: 0, clockDriftPpm: 0 })),
     link: { minDelayMs: 1, maxDelayMs: 3, lossPpm: 0, duplicatePpm: 0, reorderPpm: 0 },
+    target: coreTarget,
     syncMs: { min: 0, max: 3 },
     faults: [],
     clients: [],

@@ -16,7 +16,7 @@ import {
   type Tried,
 } from "../../../scenarios/targets/folder/search/baseline.ts";
 import { faultsAt } from "../../../scenarios/targets/folder/search/faults-at.ts";
-import { baselinesOf, withCommands } from "../../../scenarios/targets/folder/search/plans.ts";
+import { baselinesOf, commandsIn, withCommands } from "../../../scenarios/targets/folder/search/plans.ts";
 import {
   differentFirst,
   type Foresight,
@@ -201,7 +201,7 @@ export class FolderRuns {
         ...(this.extent.efforts.spent === 0 && { tellsEnds: true }),
         ...(this.folder.isSuite && Number.isFinite(this.extent.left) && { workMax: suiteWorkMax }),
       };
-      const finished = await this.one(step.value, step.value.commands?.destruction ? ofDestruction : usual);
+      const finished = await this.one(step.value, commandsIn(step.value).destruction ? ofDestruction : usual);
       if (finished === undefined) return undefined;
       step = steps.next({ ...finished, reportsSetup: finished.feedback?.survey?.reportsSetup === true });
     }

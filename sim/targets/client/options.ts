@@ -4,6 +4,7 @@
 
 import { faultNameShape } from "../../../scenarios/plan/faults/fault-names.ts";
 import type { Fault } from "../../../scenarios/plan/faults/faults.ts";
+import { buildsIn } from "../../../scenarios/plan/plan.ts";
 import { staleSnapshotsProblem } from "../../../scenarios/search/generate/fault-classes.ts";
 import {
   aFunction,
@@ -157,7 +158,7 @@ const remedies: { readonly [place: string]: string } = {
 
 /** Returns the settings with simulated etcd members, if there are builds. */
 export const onBuilds = <Given extends PlanSettings>(settings: Given, builds: readonly Build[] | undefined): Given =>
-  builds === undefined ? settings : { ...settings, builds: withBuilds(planOf(settings, 1, []), builds).builds };
+  builds === undefined ? settings : { ...settings, builds: buildsIn(withBuilds(planOf(settings, 1, []), builds)) };
 
 /** @throws MisuseError if the simulated members cannot have a fault that the user has named */
 export function requireSimulatedFaults(settings: PlanSettings): void {

@@ -3,7 +3,7 @@
  */
 
 import { nativeMemberTarget, type Tested, type Variables } from "../../../scenarios/history/tested.ts";
-import type { Plan, PlannedBuild, PlannedMember } from "../../../scenarios/plan/plan.ts";
+import { buildsIn, type Plan, type PlannedBuild, type PlannedMember } from "../../../scenarios/plan/plan.ts";
 import type { WorldProfile } from "../../../scenarios/plan/profile.ts";
 import type { Scenario } from "../../../scenarios/plan/scenario.ts";
 import { generatePlan } from "../../../scenarios/search/generate/generate-plan.ts";
@@ -15,7 +15,7 @@ import { nativeHashOf } from "../store/native-programs.ts";
 import { isOwnBuild, ownCommand, programOf } from "./etcd-program.ts";
 
 /** Whether the members are Faultline's. */
-export const areOwn = (builds: readonly Build[] = []): boolean => builds.some(isOwnBuild);
+export const areOwn = (builds: readonly Build[]): boolean => builds.some(isOwnBuild);
 
 /** What plans can ask of these builds. */
 export const profileOf = (builds: readonly Build[]): WorldProfile => (areOwn(builds) ? ownMemberProfile : etcdProfile);
@@ -43,19 +43,20 @@ export function withBuilds(plan: Plan, builds: readonly Build[]): Plan {
   return {
     ...(areOwn(builds) && { fileSystem: "posix" }),
     ...plan,
-    builds: builds.map((build, turn) => ({ ...build, members: membersOf(turn) })),
+    target: { kind: "etcd", builds: builds.map((build, turn) => ({ ...build, members: membersOf(turn) })) },
   };
 }
 
 /** A member that no build names runs the first. */
-export function buildOf({ builds = [] }: Plan, { name }: PlannedMember): PlannedBuild {
+export function buildOf(plan: Plan, { name }: PlannedMember): PlannedBuild {
+  const builds = buildsIn(plan);
   const build = builds.find(({ members }) => members.includes(name)) ?? builds[0];
   if (build === undefined) throw new Error("the plan names no build of etcd");
   return build;
 }
 
 /** As the user gives it with `--target`. */
-export function targetNameOf({ builds = [] }: { readonly builds?: readonly Build[] }): string {
+export function targetNameOf(builds: readonly Build[]): string {
   if (areOwn(builds)) return nativeMemberTarget;
   return builds.some(({ native }) => native) ? "etcd" : `etcd@${builds.map(({ source }) => source).join(",")}`;
 }
@@ -72,11 +73,11 @@ function buildText({ source, version, hash, native }: Build): string {
 }
 
 export function testedOf(plan: Plan): Tested {
-  const { builds = [], members } = plan;
+  const builds = buildsIn(plan);
   const versionsOf = (isUsed: boolean): string[] =>
     builds.filter((build) => build.members.length > 0 === isUsed).map(({ version }) => version);
   const otherVersions = versionsOf(false);
-  const flags = members.flatMap((member) => programOf(buildOf(plan, member)).settingsOf(member).flags);
+  const flags = plan.members.flatMap((member) => programOf(buildOf(plan, member)).settingsOf(member).flags);
   const environment = selectionOf(builds);
   return {
     program: areOwn(builds) ? ownCommand : "etcd",

@@ -5,7 +5,7 @@
 import { createHash } from "node:crypto";
 import { assert } from "../../../core/index.ts";
 import type { ExerciseName } from "../../../scenarios/plan/exercises.ts";
-import type { Plan } from "../../../scenarios/plan/plan.ts";
+import { buildsIn, type Plan } from "../../../scenarios/plan/plan.ts";
 import type { GrpcClientOptions } from "../../../scenarios/run/clients/grpc-client.ts";
 import type { BesideLoad, MakeFault } from "../../../scenarios/run/server.ts";
 import { atOnce, computed, ready } from "../../../scenarios/run/work.ts";
@@ -30,8 +30,8 @@ interface Etcd {
 }
 
 /** Only Faultline's member has the API v2. */
-const possibleOf = (names: readonly ExerciseName[], { builds }: Plan) =>
-  names.filter((name) => name !== "v2" || areOwn(builds));
+const possibleOf = (names: readonly ExerciseName[], plan: Plan) =>
+  names.filter((name) => name !== "v2" || areOwn(buildsIn(plan)));
 
 /** The parts of the plan's exercises that only a drill runs. */
 export function untestedExercises(plan: Plan): readonly Untested[] {
@@ -40,10 +40,10 @@ export function untestedExercises(plan: Plan): readonly Untested[] {
   const entry = (name: string, why: string): Untested => ({ kind: "test", name, reason: `${why}; run it in a drill` });
   if (hasUsers(plan)) return [entry("exercises", "beside the users of a plan, an exercise needs a TLS certificate")];
   return [
-    ...([...during, ...after].includes("v2") && !areOwn(plan.builds)
+    ...([...during, ...after].includes("v2") && !areOwn(buildsIn(plan))
       ? [entry("v2", "this exercise needs Faultline's member")]
       : []),
-    ...(procedures.includes("restore") && !areOwn(plan.builds)
+    ...(procedures.includes("restore") && !areOwn(buildsIn(plan))
       ? [entry("restore", "this closing step needs Faultline's member")]
       : []),
   ];
@@ -63,7 +63,7 @@ export function beginExercises(
     ...plan.exercises,
     during: possibleOf(during, plan),
     after: possibleOf(after, plan),
-    procedures: procedures.filter((name) => (name !== "restore" || areOwn(plan.builds)) && repetition === 0),
+    procedures: procedures.filter((name) => (name !== "restore" || areOwn(buildsIn(plan))) && repetition === 0),
   };
   const cluster = clusterOf(stage, etcd, makeFault);
   const random = stage.random.fork("exercises");
@@ -84,7 +84,7 @@ function clusterOf({ nowMs, timeline, plan }: Stage, etcd: Etcd, makeFault: Make
     sha256: (bytes) => createHash("sha256").update(bytes).digest(),
     links: nodes.map((member) => linkOf(member.name, etcd.connectionTo(member))),
     hasCertificates: false,
-    isOwn: areOwn(plan.builds),
+    isOwn: areOwn(buildsIn(plan)),
     running: () =>
       nodes.filter((it) => it.isRunning && it.membership === "now" && !it.isRemoved).map(({ name }) => name),
     isVoter: (name) => !named(name).isLearner,

@@ -2,7 +2,7 @@
  * The simulated members, as etcd's operator changes them.
  */
 
-import type { PlannedBuild } from "../../../scenarios/plan/plan.ts";
+import { buildsIn, type PlannedBuild } from "../../../scenarios/plan/plan.ts";
 import type { GrpcClient } from "../../../scenarios/run/clients/grpc-client.ts";
 import { terminateWithinMs } from "../../../scenarios/run/faults/fault-effect.ts";
 import { joiningOf, needsOperator } from "../../../scenarios/run/session/operator.ts";
@@ -53,7 +53,7 @@ export function operatorOf(stage: Stage, nodes: readonly EtcdMember[], clients: 
     ...{ nowMs, later: timeline.later, launch, notice, delaysFaults: false, releaseFlag: "--target" },
     members: nodes.flatMap((node, position) => (clients[position] ? memberOf(node, clients[position]) : [])),
     mayRaiseAlarms: needsOperator(plan),
-    releases: () => ready((plan.builds ?? []).map(releaseOf)),
+    releases: () => ready(buildsIn(plan).map(releaseOf)),
     apply: (change) =>
       atOnce(() => {
         for (const node of named(...change.remove)) {

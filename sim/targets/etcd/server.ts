@@ -3,6 +3,7 @@
  */
 
 import { memberIdOf } from "../../../core/index.ts";
+import { buildsIn } from "../../../scenarios/plan/plan.ts";
 import type { AuditedServer } from "../../../scenarios/run/audited.ts";
 import { GrpcClient, type GrpcClientOptions } from "../../../scenarios/run/clients/grpc-client.ts";
 import type { BesideLoad, MakeFault } from "../../../scenarios/run/server.ts";
@@ -50,7 +51,7 @@ export class EtcdServer implements GuestServer {
   constructor(stage: Stage) {
     const observer = { started: this.#recordSettings, line: this.#read };
     this.#stage = stage;
-    this.isOwnMember = areOwn(stage.plan.builds);
+    this.isOwnMember = areOwn(buildsIn(stage.plan));
     this.nodes = stage.plan.members.map((planned) => new EtcdMember(stage, planned, observer));
     this.names = this.nodes.map(({ name }) => name);
     this.operator = operatorOf(stage, this.nodes, this.clientsOf(undefined));
@@ -68,7 +69,7 @@ export class EtcdServer implements GuestServer {
 
   get origin(): GuestServer["origin"] {
     const { plan } = this.#stage;
-    return { target: targetNameOf(plan), tested: testedOf(plan), startRevision: 1 };
+    return { target: targetNameOf(buildsIn(plan)), tested: testedOf(plan), startRevision: 1 };
   }
 
   *start(): Work<string | undefined> {

@@ -1,20 +1,23 @@
 /*
  * Simulated etcd as commands see it.
  */
+
 import { scenarios } from "../../../scenarios/catalog/index.ts";
 import { combined } from "../../../scenarios/catalog/topics/combined.ts";
+import type { EtcdTarget } from "../../../scenarios/plan/plan.ts";
 import type { Scenario } from "../../../scenarios/plan/scenario.ts";
 import { advance } from "../../machine/watchdog.ts";
 import { whyNotOnGuests, whyNotSimulated } from "../../world/profile.ts";
-import type { Build } from "../../world/target.ts";
+import { type Build, optionOfBuild } from "../../world/target.ts";
 import { GuestWorld } from "../../world/world.ts";
 import type { GuestSubject } from "../subject.ts";
 import { areOwn, completedPlan, etcdPlanOf, profileOf, selectionOf, targetNameOf, withBuilds } from "./builds.ts";
 import { etcd } from "./server.ts";
 
-export const etcdSubject = (builds: readonly Build[]): Omit<GuestSubject, "planOf"> => ({
-  name: targetNameOf({ builds }),
+export const etcdSubject = ({ builds }: EtcdTarget<Build>): Omit<GuestSubject, "planOf"> => ({
+  name: targetNameOf(builds),
   selection: selectionOf(builds),
+  hashes: builds.map(optionOfBuild),
   profile: profileOf(builds),
   searched: combined,
   scenarios: () => scenarios.filter((scenario) => runsCompletely(scenario, areOwn(builds))),

@@ -71,7 +71,8 @@ export async function withControls(
   run: RunPlan,
 ): Promise<{ readonly result: Result; readonly ownControls?: number }> {
   const { plan, checks } = result;
-  if (plan.commands?.passesShared && plan.folder) return { result: revised(result, doubtCopies(checks)) };
+  if (plan.target.kind === "folder" && plan.target.commands.passesShared)
+    return { result: revised(result, doubtCopies(checks)) };
   if (course === undefined) return { result };
   if (isFaultless(plan)) {
     remember(plan, { passes, usualLines, checks });

@@ -3,7 +3,7 @@
  */
 
 import type { TraceEvent } from "../../../scenarios/history/trace.ts";
-import type { Plan } from "../../../scenarios/plan/plan.ts";
+import type { FolderTarget, Plan } from "../../../scenarios/plan/plan.ts";
 import { effectOf } from "../../../scenarios/targets/folder/effect/effect.ts";
 import { withCommands } from "../../../scenarios/targets/folder/search/plans.ts";
 import type { RunResult } from "../../../scenarios/verdict/run-result.ts";
@@ -19,19 +19,23 @@ export async function effectOfFaults(
   trace: readonly TraceEvent[],
   record: <Seen>(plan: Plan, look: (world: GuestWorld) => Seen) => Seen | Promise<Seen>,
 ): Promise<Pick<RunResult, "story" | "trace">> {
-  if (plan.commands === undefined || plan.members.length === 1 || story === undefined) return {};
+  const { target } = plan;
+  if (target.kind !== "folder" || plan.members.length === 1 || story === undefined) return {};
   const culprits = checks.flatMap(({ violations }) => violations.flatMap(({ member }) => member ?? []));
   const requests = checks.flatMap(({ violations }) => violations.flatMap((it) => it.requests ?? []));
   const failed = { history, trace, story, culprits, requestsMs: requests.map(({ atMs }) => atMs) };
-  if (plan.faults.length + plan.commands.pointFaults.length === 0) return withNames(effectOf(failed, failed), plan);
+  if (plan.faults.length + target.commands.pointFaults.length === 0) return withNames(effectOf(failed, failed), target);
   const faultless = withCommands({ ...plan, faults: [] }, { pointFaults: [] });
   const baseline = knownComparisonRun(faultless) ?? (await record(faultless, keepComparisonRun)) ?? failed;
-  return withNames(effectOf(failed, baseline), plan);
+  return withNames(effectOf(failed, baseline), target);
 }
 
 /** A reader does not know the simulated addresses, so the first mention of each in a quotation gets its machine's name. */
-function withNames({ story, trace }: ReturnType<typeof effectOf>, { folder }: Plan): ReturnType<typeof effectOf> {
-  const machines = (folder ? new Hosts(keptFolder(folder)).all : []).map(({ name, ip }) => ({
+function withNames(
+  { story, trace }: ReturnType<typeof effectOf>,
+  { folder }: FolderTarget,
+): ReturnType<typeof effectOf> {
+  const machines = new Hosts(keptFolder(folder)).all.map(({ name, ip }) => ({
     name,
     address: new RegExp(String.raw`\b${ipText(ip).replaceAll(".", "\\.")}\b(?::\d+)?`),
   }));

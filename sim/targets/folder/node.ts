@@ -19,6 +19,7 @@ import { type LoggedRequest, Requests } from "../../../scenarios/targets/folder/
 import type { FolderRun } from "../../../scenarios/targets/folder/run/folder-run.ts";
 import type { CommandObserver, Conduct, RunningCommand, Step } from "../../../scenarios/targets/folder/run/port.ts";
 import { lossTexts, type MachineStep, survivorsText } from "../../../scenarios/targets/folder/run/story.ts";
+import { commandsIn } from "../../../scenarios/targets/folder/search/plans.ts";
 import type { Source } from "../../../scenarios/verdict/run-result.ts";
 import type { NativeCommand } from "../../linux/command.ts";
 import type { HostFiles } from "../../linux/files/host-files.ts";
@@ -138,7 +139,7 @@ export class FolderNode extends GuestNode {
       if (parts.service?.container === undefined) this.machine.disk.refusesMove = this.#refusesMove;
     }
     this.#initialization = parts.initialization;
-    setUpMachine(this.machine, [], stage.plan.commands?.wallMs);
+    setUpMachine(this.machine, [], commandsIn(stage.plan).wallMs);
     if (parts.hasWritableRoot) setUpRoot(this.machine, parts.service?.container, parts.shell);
   }
 

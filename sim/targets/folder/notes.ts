@@ -6,6 +6,7 @@ import { StringDecoder } from "node:string_decoder";
 import { CallFaults } from "../../../scenarios/disk/call-faults.ts";
 import { type HistoryFile, historyName } from "../../../scenarios/targets/folder/history/lines.ts";
 import { stopFaultsScript } from "../../../scenarios/targets/folder/run/folder-run.ts";
+import { commandsIn } from "../../../scenarios/targets/folder/search/plans.ts";
 import { stopFaultsPath } from "../../../scenarios/targets/folder/variables.ts";
 import { DiskEntry, Volume } from "../../linux/files/disk-files.ts";
 import type { FileSystem } from "../../linux/files/file-system.ts";
@@ -19,7 +20,8 @@ const device = 9;
 export function faultlessDisk({ timeline, random, plan }: Stage, name: string, base?: Disk): Disk {
   const faults = new CallFaults(timeline.later, () => undefined);
   const clock = new Clock(timeline);
-  if (plan.commands?.wallMs !== undefined) clock.jump(plan.commands.wallMs - firstWallUs / 1_000);
+  const { wallMs } = commandsIn(plan);
+  if (wallMs !== undefined) clock.jump(wallMs - firstWallUs / 1_000);
   const hazards = base && plan.hazards?.filter((it) => it === "hashedListings");
   return new Disk({
     timeline,

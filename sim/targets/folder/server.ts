@@ -32,6 +32,7 @@ import { projectCommandsPath } from "../../../scenarios/targets/folder/project.t
 import { FolderRun } from "../../../scenarios/targets/folder/run/folder-run.ts";
 import type { CommandObserver, Point, RunningCommand } from "../../../scenarios/targets/folder/run/port.ts";
 import { type MachineStep, storyOf } from "../../../scenarios/targets/folder/run/story.ts";
+import { commandsIn } from "../../../scenarios/targets/folder/search/plans.ts";
 import type { Inquiry, MachineState, Survey } from "../../../scenarios/targets/folder/search/points.ts";
 import { sharedTreesOf } from "../../../scenarios/targets/folder/shared-trees.ts";
 import type { RunResult, Source, StoryStep } from "../../../scenarios/verdict/run-result.ts";
@@ -176,7 +177,7 @@ export class GuestFolder implements GuestServer {
         service,
         initialization,
         isVictim,
-        sparesSuite: stage.plan.commands?.sparesSuite === true && planned.name === hostOfSuite(folder),
+        sparesSuite: commandsIn(stage.plan).sparesSuite === true && planned.name === hostOfSuite(folder),
         hasDiskFaults: hasDiskFaults(folder, planned.name),
         hasWritableRoot: service !== undefined || folder.project !== undefined,
         hosts,
@@ -305,7 +306,7 @@ export class GuestFolder implements GuestServer {
       ...this.#stepsBeforeFaults,
       ...this.nodes.flatMap((node) => node.stepsAfterErrors),
     ]).map((step) => {
-      const place = step.actor && !this.#stage.plan.commands?.sparesSuite && places.get(step.actor);
+      const place = step.actor && !commandsIn(this.#stage.plan).sparesSuite && places.get(step.actor);
       return place ? { ...step, container: place.service } : step;
     });
   }
@@ -353,7 +354,7 @@ export class GuestFolder implements GuestServer {
       yield* first;
     } else {
       const { machine, guest } = this.tester;
-      const { wallMs = firstWallUs / 1_000 } = this.#stage.plan.commands ?? {};
+      const { wallMs = firstWallUs / 1_000 } = commandsIn(this.#stage.plan);
       // The clock has the plan's date already.
       machine.clock.jump(state.wallMs - (wallMs - firstWallUs / 1_000));
       machine.disk.restore(state.disk);
@@ -366,11 +367,11 @@ export class GuestFolder implements GuestServer {
       node.machine.disk.tree.syncAll();
       this.#hasFilesOfSetUp ||=
         node !== this.tester && [...pathsBelow(node.machine.disk.tree.root)].some(([, { type }]) => type === "file");
-      if (this.#stage.plan.commands?.destruction === "undone")
+      if (commandsIn(this.#stage.plan).destruction === "undone")
         this.#disksAfterSetUp.set(node, imageOf(node.machine.disk.tree));
       node.trail.take();
     }
-    if (this.#stage.plan.commands?.destruction === "undone")
+    if (commandsIn(this.#stage.plan).destruction === "undone")
       this.#sharedAfterSetUp = this.#shared && imageOf(this.#shared.disk.tree);
     this.copy?.begin();
     this.isSetUp = true;
@@ -400,7 +401,7 @@ export class GuestFolder implements GuestServer {
     // Each run does this, so a foreseen power loss finds the same unsynced writes as a real one.
     this.#collectStores(this.tester);
     this.copy?.notePoint(point);
-    const hasDiskError = this.#stage.plan.commands?.pointFaults.some(
+    const hasDiskError = commandsIn(this.#stage.plan).pointFaults.some(
       (it) => it.during === point.during && isDiskError(it),
     );
     if (point.call === "end" && hasDiskError) this.tester.damaged = this.tester.machine.disk.tree.copy();
@@ -430,7 +431,7 @@ export class GuestFolder implements GuestServer {
 
   #destroyData(node: FolderNode, how: Destruction): void {
     if (this.copy !== undefined) return void this.copy.destroyResults(how);
-    for (const { tree } of node.disks) destroyFiles(tree, how, this.#stage.plan.commands?.destroyedFiles);
+    for (const { tree } of node.disks) destroyFiles(tree, how, commandsIn(this.#stage.plan).destroyedFiles);
     const image = this.#disksAfterSetUp.get(node);
     if (image !== undefined) node.machine.disk.restore(image);
     if (this.#sharedAfterSetUp !== undefined) this.#shared?.disk.restore(this.#sharedAfterSetUp);

@@ -7,7 +7,7 @@ import { budgetNames } from "../../../scenarios/plan/budget-limits.ts";
 import type { Plan, PlannedFolder } from "../../../scenarios/plan/plan.ts";
 import type { TestFolder } from "../../../scenarios/targets/folder/folder.ts";
 import { FolderRun } from "../../../scenarios/targets/folder/run/folder-run.ts";
-import { commandsIn, misfitOf, withCommands } from "../../../scenarios/targets/folder/search/plans.ts";
+import { commandsIn, folderIn, misfitOf, withCommands } from "../../../scenarios/targets/folder/search/plans.ts";
 import type { MachineState } from "../../../scenarios/targets/folder/search/points.ts";
 import { roundsPlanOf, roundsScenarioOf } from "../../../scenarios/targets/folder/search/rounds.ts";
 import { excessText } from "../../../scenarios/targets/folder/suite/fitness.ts";
@@ -53,7 +53,7 @@ export function targetOfFolder(folder: KeptFolder): GuestTarget {
   const { target, hash } = keep(keyOf(folder), folder);
   const digests = folder.services.flatMap(({ name, container }) => (container ? [[name, container.image.digest]] : []));
   const images = digests.length > 0 && { images: Object.fromEntries(digests) };
-  return { builds: [], folder: { target, hash, ...images, native: { files: [], ...presentProcessor() } } };
+  return { kind: "folder", folder: { target, hash, ...images, native: { files: [], ...presentProcessor() } } };
 }
 
 /** @throws BuildError */
@@ -74,8 +74,9 @@ export function folderSubject(planned: PlannedFolder, fileSystem: Plan["fileSyst
     if (misfit !== undefined)
       throw new BuildError(`${folder.target} does not fit: ${misfit}; give the target on which it ran`);
     const wallMs = dateAfterChange(plan, folder);
-    const isDated = wallMs !== undefined && plan.folder?.hash !== planned.hash;
-    return { ...(isDated ? withCommands(plan, { wallMs }) : plan), builds: [], folder: planned };
+    const isDated = wallMs !== undefined && folderIn(plan).folder.hash !== planned.hash;
+    const commands = { ...commandsIn(plan), ...(isDated && { wallMs }) };
+    return { ...plan, target: { kind: "folder", folder: planned, commands } };
   };
   const ofServices = folder.services.length > 0 ? (["silentPowerLoss"] as const) : [];
   const hazards = ["tornAppends", "narrowSyncs", "hashedListings", ...ofServices] as const;
@@ -90,6 +91,7 @@ export function folderSubject(planned: PlannedFolder, fileSystem: Plan["fileSyst
   };
   return {
     name: folder.target,
+    hashes: [`(folder ${planned.hash})`],
     profile,
     searched,
     scenarios: () => [searched],
@@ -98,7 +100,7 @@ export function folderSubject(planned: PlannedFolder, fileSystem: Plan["fileSyst
     adopt,
     run(plan, options, look) {
       const source = folder.copy && sourceOf(folder, folder.copy, plan);
-      const parts = { folder, shell: source?.shell ?? shellOf(folder, plan.commands?.fileOrder), ...options.inquiry };
+      const parts = { folder, shell: source?.shell ?? shellOf(folder, commandsIn(plan).fileOrder), ...options.inquiry };
       if (source !== undefined) return withCopy(plan, { ...parts, source }, options, look);
       const initializations = initializationsOf(plan, folder, parts.shell, (busy) =>
         options.onProgress?.({ phase: "start", atMs: 0, lines: [], busy }),

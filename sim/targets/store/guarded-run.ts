@@ -5,7 +5,7 @@
 
 import { madeFaults } from "../../../scenarios/history/made-faults.ts";
 import { harmOfFault } from "../../../scenarios/plan/faults/faults.ts";
-import type { Plan } from "../../../scenarios/plan/plan.ts";
+import { type Plan, storeIn } from "../../../scenarios/plan/plan.ts";
 import { invariants } from "../../../scenarios/run/checks/invariants.ts";
 import { InvariantGuard } from "../../../scenarios/run/invariants/guard.ts";
 import { isTrial } from "../../../scenarios/targets/store/trial/trial.ts";
@@ -28,7 +28,7 @@ export async function requireSoundInvariants(
   isAttempt: boolean,
   repeat: (guard: InvariantGuard) => unknown,
 ): Promise<void> {
-  const { store } = plan;
+  const store = storeIn(plan);
   if (store === undefined || !checks.some(({ name }) => name === invariants.name)) return;
   const harms = madeFaults(history).flatMap(({ fault }) => {
     const { node = "none", disk } = harmOfFault(fault) ?? {};

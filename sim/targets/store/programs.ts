@@ -5,7 +5,7 @@
 import { readFileSync } from "node:fs";
 import { dirname, resolve } from "node:path";
 import type { BudgetTerms } from "../../../scenarios/plan/budget-limits.ts";
-import type { NativePrograms, Plan } from "../../../scenarios/plan/plan.ts";
+import type { NativePrograms, PlannedBuild } from "../../../scenarios/plan/plan.ts";
 import { splitCommand } from "../../../scenarios/targets/store/command.ts";
 import {
   type NodeScript,
@@ -29,7 +29,7 @@ import type { StoredScript } from "./store-script.ts";
 
 /** The compiled programs of a run, and the kind of its guests. */
 export interface Programs extends Pick<NativeCommand, "project" | "ownPaths" | "named"> {
-  readonly builds: readonly Pick<NonNullable<Plan["builds"]>[number], "command" | "hash">[];
+  readonly builds: readonly Pick<PlannedBuild, "command" | "hash">[];
   readonly isNative: boolean;
   /** Set if the nodes run in this thread. */
   readonly inProcess?: {

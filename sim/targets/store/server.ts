@@ -5,7 +5,7 @@
 import { assert } from "../../../core/index.ts";
 import { unreported } from "../../../scenarios/history/operations.ts";
 import { type BudgetTerms, termsOfStore } from "../../../scenarios/plan/budget-limits.ts";
-import type { Plan } from "../../../scenarios/plan/plan.ts";
+import { buildsIn, type Plan, storeIn } from "../../../scenarios/plan/plan.ts";
 import { callMsOf } from "../../../scenarios/run/session/final.ts";
 import { launch, type Work } from "../../../scenarios/run/work.ts";
 import { Absences } from "../../../scenarios/targets/store/absences.ts";
@@ -89,7 +89,7 @@ export class GuestStore extends StoreServer implements GuestServer {
     });
     this.#stage = stage;
     this.absences = absences;
-    this.hasThreadPools = plan.store?.inProcess === true;
+    this.hasThreadPools = storeIn(plan)?.inProcess === true;
     this.budgetTerms = termsOfStore(facts.limits, editableFileOf(file.name));
     const programs = parts.nodes[0]?.programs;
     this.#project = programs?.project ?? programs?.inProcess?.project;
@@ -98,7 +98,7 @@ export class GuestStore extends StoreServer implements GuestServer {
     this.nodes = nodes;
     this.snapshots = watchSnapshots(nodes, stage.nowMs);
     this.origin = { target, tested: testedOf(target, plan), startRevision: unreported };
-    this.#untested = plan.store?.baseline?.doesNotRepeat ? [...untested, repetitionGap] : untested;
+    this.#untested = storeIn(plan)?.baseline?.doesNotRepeat ? [...untested, repetitionGap] : untested;
     this.#roles = facts.has.includes("isLeader")
       ? new Roles(nodes, (node, limitMs) => super.leads(node, limitMs))
       : undefined;
@@ -166,7 +166,8 @@ export class GuestStore extends StoreServer implements GuestServer {
 }
 
 function testedOf(program: string, plan: Plan): GuestServer["origin"]["tested"] {
-  const { builds = [], store } = plan;
+  const builds = buildsIn(plan);
+  const store = storeIn(plan);
   const versions = store?.native?.version ? [store.native.version] : [...new Set(builds.map(({ version }) => version))];
   const installed = store?.native
     ? [`native, programs ${nativeHashOf(store.native)}`]

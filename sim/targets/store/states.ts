@@ -2,7 +2,7 @@
  * Joins the states that the nodes of a store show with the promise `raft` and the invariants of its file.
  */
 
-import type { Plan } from "../../../scenarios/plan/plan.ts";
+import { type Plan, storeIn } from "../../../scenarios/plan/plan.ts";
 import { type Conclusion, notTested } from "../../../scenarios/run/checks/conclusion.ts";
 import type { InvariantGuard } from "../../../scenarios/run/invariants/guard.ts";
 import { Invariants } from "../../../scenarios/run/invariants/invariants.ts";
@@ -96,7 +96,7 @@ export function printedStatesOf(store: Store, surroundings: Surroundings): NodeS
  * written them for nodes in the process, and has not agreed to their loss. The baseline run only tries the store file.
  */
 export function withRequiredStates(store: Store, plan: Plan, states: NodeStates | undefined): NodeStates | undefined {
-  const need = plan.store?.need;
+  const need = storeIn(plan)?.need;
   if (need === undefined || isTrial(plan)) return states;
   const lost: Conclusion = {
     type: "notTested",

@@ -9,7 +9,7 @@ import { startWatchdog } from "../../../reports/host/cpu-limit/cpu-limit.ts";
 import { ClientDropper, detoursOf } from "../../../reports/host/socket-trace.ts";
 import { checkRun } from "../../../scenarios/check/check-run.ts";
 import { termsOfStore } from "../../../scenarios/plan/budget-limits.ts";
-import type { Plan } from "../../../scenarios/plan/plan.ts";
+import { buildsIn, type Plan, storeIn } from "../../../scenarios/plan/plan.ts";
 import { launch, waitFor } from "../../../scenarios/run/work.ts";
 import { factsOf, problemOfVaried } from "../../../scenarios/targets/store/facts.ts";
 import type { Store } from "../../../scenarios/targets/store/store.ts";
@@ -63,11 +63,14 @@ export class StoreRun {
     this.#store = store;
     this.#plan = plan;
     startWatchdog();
-    this.#sandbox = new ClientSandbox(plan, {
-      onUncaught: this.#noteUncaught,
-      onUnsupported: (what) => this.#refuse(`its client ${what}`),
-      onLine: this.#notePrinted,
-    });
+    this.#sandbox = new ClientSandbox(
+      { ...storeIn(plan), seed: plan.seed },
+      {
+        onUncaught: this.#noteUncaught,
+        onUnsupported: (what) => this.#refuse(`its client ${what}`),
+        onLine: this.#notePrinted,
+      },
+    );
   }
 
   /** @throws BuildError if the file fails */
@@ -99,7 +102,7 @@ export class StoreRun {
     const nodes = await this.#nodesOf(store);
     const hosts = new Map(nodesOf(store).flatMap(({ name, host }, at) => [name, host].map((each) => [each, ipOf(at)])));
     const call = this.#callOf(store);
-    const parts = { ...stored, facts: withBaseline(stored.facts, this.#plan.store?.baseline), file, nodes, call };
+    const parts = { ...stored, facts: withBaseline(stored.facts, storeIn(this.#plan)?.baseline), file, nodes, call };
     const fail = (text: string): void => {
       this.#failure ??= text;
     };
@@ -164,8 +167,8 @@ export class StoreRun {
       scripts: stored.scripts,
       project: Project.around(dirname(stored.path)),
     };
-    const { builds = [], store: planned } = this.#plan;
-    const programs = planned?.native
+    const builds = buildsIn(this.#plan);
+    const programs = storeIn(this.#plan)?.native
       ? nativePrograms(builds, stored)
       : { builds, isNative: false, ...(inProcess && { inProcess }) };
     const problem =
@@ -177,7 +180,11 @@ export class StoreRun {
           );
     if (problem !== undefined) throw new BuildError(`${script.name}: start: ${problem}; give --guest native`);
     const wallMs = wallMsFor(prepared);
-    const started = { ...programs, classArchives: planned?.native?.classArchives, ownPaths: stored.ownPaths };
+    const started = {
+      ...programs,
+      classArchives: storeIn(this.#plan)?.native?.classArchives,
+      ownPaths: stored.ownPaths,
+    };
     const budgetTerms = termsOfStore(stored.facts.limits, script.name);
     return initialized(prepared, { ...programs, budgetTerms }, script.name).map((node) => ({
       ...node,
@@ -191,7 +198,7 @@ export class StoreRun {
     const hasEnded = (): boolean => isOver() || this.#failure !== undefined || world.obstacle !== undefined;
     await this.#sandbox.run(world.timeline, hasEnded, (step) => {
       // The sandbox must get the error that interrupts a script, because only Node can clean up after it.
-      const { inProcess } = this.#plan.store ?? {};
+      const { inProcess } = storeIn(this.#plan) ?? {};
       const interrupted = () => (inProcess ? undefined : world.interrupted());
       const obstacle = advance({ step, interrupted, reportProgress: world.reportProgress }, inProcess && callbackMsMax);
       world.obstacle ??= obstacle;

@@ -11,13 +11,13 @@ import { UsageError } from "../../../reports/host/exit-code.ts";
 import { withSecretValues } from "../../../reports/host/secrets.ts";
 import { bundleStore } from "../../../reports/load/bundle-store.ts";
 import { plannedTargetOf, storePathOf } from "../../../reports/load/compile-store.ts";
-import type { PlannedStore } from "../../../scenarios/plan/plan.ts";
+import type { PlannedStore, StoreTarget } from "../../../scenarios/plan/plan.ts";
 import { factsOf, type StoreFacts } from "../../../scenarios/targets/store/facts.ts";
 import { errorOf, errorText, type StoreError } from "../../../scenarios/targets/store/store-error.ts";
 import { readStoreName } from "../../../scenarios/targets/store/store-name.ts";
 import { hashOf } from "../../go/compile/cache.ts";
 import { ClientSandbox } from "../../node/client/client-sandbox.ts";
-import type { GuestTarget } from "../../world/target.ts";
+import type { Build } from "../../world/target.ts";
 import { firstOf, hasCertificates } from "./first-start.ts";
 import { type PreparedNode, prepareNodes } from "./preparation.ts";
 import { type GuestChoice, guestsOfStore } from "./store-guests.ts";
@@ -30,10 +30,7 @@ interface Evaluated {
 }
 
 /** @throws UsageError, BuildError */
-export async function storeTargetOf(
-  text: string,
-  kind?: GuestChoice,
-): Promise<Required<Pick<GuestTarget, "builds" | "store">>> {
+export async function storeTargetOf(text: string, kind?: GuestChoice): Promise<StoreTarget<Build>> {
   const named = readStoreName(text);
   if ("problem" in named) throw new UsageError(named.problem);
   const [{ name }, settings] = [named, withSecretValues(named.settings)];
@@ -48,7 +45,7 @@ export async function storeTargetOf(
     ? { target, hash: hashOf([hash, ...ofScripts].join()), inProcess: true }
     : { target, hash, ...(native && { native }), ...(need && { need }) };
   keepScript(store, { ...bundled, target: text, facts, ...learned, ...(keptFiles && { keptFiles }) });
-  return { builds, store };
+  return { kind: "store", store, builds };
 }
 
 /** A certificate has a random key and today's date. So a run repeats only if it gets the files of the first `prepare`. */

@@ -15,7 +15,7 @@ import { trialOf } from "../../../scenarios/targets/store/trial/trial.ts";
 import { BuildError } from "../../go/compile/go/build-error.ts";
 import { hashName, SimRandom } from "../../machine/random.ts";
 import { profileWith } from "../../world/profile.ts";
-import type { Build } from "../../world/target.ts";
+import { type Build, optionOfBuild } from "../../world/target.ts";
 import type { GuestSubject } from "../subject.ts";
 import { StoreRun } from "./store-run.ts";
 import { keptScript } from "./store-script.ts";
@@ -46,7 +46,7 @@ export function storeSubject(store: PlannedStore, builds: readonly Build[]): Omi
   const scenario = storeScenario(facts, BuildError);
   const withTarget = (plan: Plan): Plan => {
     const members = plan.members.map((member) => member.name);
-    return { ...plan, store, builds: builds.map((build) => ({ ...build, members })) };
+    return { ...plan, target: { kind: "store", store, builds: builds.map((build) => ({ ...build, members })) } };
   };
   const adopt = (plan: Plan, named?: NamedFaults): Plan => {
     const fitted = fitPlan(plan, storeFitting(stored.target, facts, randomOf, profile.pace), named);
@@ -56,6 +56,7 @@ export function storeSubject(store: PlannedStore, builds: readonly Build[]): Omi
   return {
     name: stored.target,
     flags: flagsOf(store, facts),
+    hashes: [...builds.map(optionOfBuild), `(store file ${store.hash})`],
     profile,
     searched: scenario,
     scenarios: () => [scenario],

@@ -134,7 +134,7 @@ export class LeakSearch implements Observer {
 
   constructor(world: LeakWorld) {
     this.#world = world;
-    this.#method = nativeOf(world.plan) === undefined && !world.isInProcess ? ofGo : ofNative;
+    this.#method = nativeOf(world.plan.target) === undefined && !world.isInProcess ? ofGo : ofNative;
     if (this.#method === ofNative)
       this.#isClient = (ip) => !isLoopback(ip) && world.nodes.every(({ machine }) => machine.ip !== ip);
     const calls = world.plan.clients.reduce((sum, client) => sum + client.calls.length, 0);

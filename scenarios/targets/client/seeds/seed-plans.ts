@@ -3,7 +3,14 @@
  */
 
 import type { Random } from "../../../../core/index.ts";
-import { type Plan, type PlannedMember, planFormat, planVersion } from "../../../plan/plan.ts";
+import {
+  coreTarget,
+  type Plan,
+  type PlannedBuild,
+  type PlannedMember,
+  planFormat,
+  planVersion,
+} from "../../../plan/plan.ts";
 import { enablesV2 } from "../../../plan/plan-shape.ts";
 import { oneOf } from "../../../random-values.ts";
 import { isMemberFault, type ProgramFault } from "../faults.ts";
@@ -26,7 +33,7 @@ export interface PlanSettings {
   /** The members store the data of API v2 in keys, if a flag enables that API. */
   readonly keepsV2InKeys: boolean;
   /** Given: the simulated members are these builds of etcd. */
-  readonly builds?: Plan["builds"];
+  readonly builds?: readonly PlannedBuild[];
   readonly kinds: readonly ProgramFaultKind[];
   readonly planned: readonly ProgramFault[];
   readonly faultsForMs: number;
@@ -98,7 +105,7 @@ export function planOf(settings: PlanSettings, seed: number, faults: readonly Pr
       clockDriftPpm: 0,
       ...flags,
     })),
-    ...(settings.builds && { builds: settings.builds }),
+    target: settings.builds ? { kind: "etcd", builds: settings.builds } : coreTarget,
     link: { minDelayMs, maxDelayMs, lossPpm: 0, duplicatePpm: 0, reorderPpm: 0 },
     syncMs: { min: 0, max: isSimulated ? oneOf(random, [1, 3, 10, 20]) : 0 },
     faults: memberFaultsOf(faults),

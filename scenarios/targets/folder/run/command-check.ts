@@ -16,7 +16,7 @@ import {
 import { printable } from "../../../history/logs/identity.ts";
 import { type Fault, failsRead, faultTable, isRepair } from "../../../plan/faults/faults.ts";
 import type { Destruction, PointFault } from "../../../plan/folder-plan.ts";
-import type { Plan } from "../../../plan/plan.ts";
+import type { FolderTarget, Plan } from "../../../plan/plan.ts";
 import { commandsRow } from "../../../run/checks/table.ts";
 import type { MadeFault } from "../../../run/excuses/evidence.ts";
 import { isBug } from "../../../run/excuses/excuse.ts";
@@ -104,18 +104,18 @@ export class CommandCheck {
 
   constructor(
     folder: TestFolder,
-    { faults, commands }: Pick<Plan, "faults" | "commands">,
+    { faults, commands }: Pick<Plan, "faults"> & Pick<FolderTarget, "commands">,
     likelyCause?: () => string | undefined,
   ) {
     this.#likelyCause = likelyCause;
     this.#hasRounds = folder.services.length > 0 && faults.length > 0;
     this.#folder = folder;
-    this.#pointFaults = commands?.pointFaults ?? [];
+    this.#pointFaults = commands.pointFaults;
     this.#isFaultless = folder.services.length > 0 && faults.length + this.#pointFaults.length === 0;
-    this.#sparesSuite = commands?.sparesSuite === true;
-    this.#sharesFiles = commands?.sharesFiles === true;
-    this.#isDestroyed = commands?.destruction !== undefined;
-    this.#isUnproven = commands?.hasUnprovenChecks === true;
+    this.#sparesSuite = commands.sparesSuite === true;
+    this.#sharesFiles = commands.sharesFiles === true;
+    this.#isDestroyed = commands.destruction !== undefined;
+    this.#isUnproven = commands.hasUnprovenChecks === true;
   }
 
   get untested(): readonly Untested[] {

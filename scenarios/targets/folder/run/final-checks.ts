@@ -7,6 +7,7 @@ import type { PlannedCommands } from "../../../plan/folder-plan.ts";
 import type { Plan } from "../../../plan/plan.ts";
 import type { Work } from "../../../run/work.ts";
 import type { Untested } from "../../../verdict/untested.ts";
+import { commandsIn } from "../search/plans.ts";
 import type { SavedFiles } from "./port.ts";
 
 /** What the checks need of their run. */
@@ -37,9 +38,13 @@ export function* onOwnCopies(names: readonly string[], runner: CheckRunner, isFo
 }
 
 /** The checks that this plan runs, of those that are due. A sole check changes with the seed and with the points. */
-export function chosenChecks(due: readonly string[], { seed, commands }: Plan): readonly string[] {
-  if (commands?.soleCheck === undefined || commands.destruction !== undefined) return due;
-  const turn = commands.pointFaults.reduce((sum, { point }) => sum + (point % due.length), commands.soleCheck + seed);
+export function chosenChecks(due: readonly string[], plan: Plan): readonly string[] {
+  const commands = commandsIn(plan);
+  if (commands.soleCheck === undefined || commands.destruction !== undefined) return due;
+  const turn = commands.pointFaults.reduce(
+    (sum, { point }) => sum + (point % due.length),
+    commands.soleCheck + plan.seed,
+  );
   return due.filter((_, position) => position === turn % due.length);
 }
 

@@ -34,6 +34,7 @@ import {
   victimsOf,
 } from "../folder.ts";
 import { Recording } from "../history/recording.ts";
+import { commandsIn, folderIn } from "../search/plans.ts";
 import { runCommand } from "./command.ts";
 import { CommandCheck, commandsCheck } from "./command-check.ts";
 import { errorBeforeNotices, excerptOf } from "./complaints.ts";
@@ -94,12 +95,15 @@ export class FolderRun implements OwnLoad {
   #quietUntilMs = 0;
 
   constructor(folder: TestFolder, plan: Plan, world: FolderWorld) {
-    assert(plan.commands !== undefined, "the plan of a folder has commands");
     this.#folder = folder;
     this.#plan = plan;
-    this.#commands = plan.commands;
+    this.#commands = commandsIn(plan);
     this.#world = world;
-    this.#check = new CommandCheck(folder, plan, () => this.#services.likelyCause);
+    this.#check = new CommandCheck(
+      folder,
+      { faults: plan.faults, commands: this.#commands },
+      () => this.#services.likelyCause,
+    );
     this.#services = new Services(folder, plan, world, (fault) => this.#makeFault(fault));
   }
 
@@ -290,7 +294,7 @@ export class FolderRun implements OwnLoad {
 
   /** Whether the services also have points during their outages, and after them. Only the simulator plans those. */
   get #hasLatePoints(): boolean {
-    return this.#folder.services.length > 0 && this.#plan.builds !== undefined;
+    return this.#folder.services.length > 0 && folderIn(this.#plan).folder.native !== undefined;
   }
 
   /** The outages do not count against the time limit of a command that runs beside them. */

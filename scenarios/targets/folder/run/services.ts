@@ -9,6 +9,7 @@ import type { MakeFault } from "../../../run/server.ts";
 import { sleep, type Work } from "../../../run/work.ts";
 import type { Untested } from "../../../verdict/untested.ts";
 import { type TestFolder, victimsOf } from "../folder.ts";
+import { commandsIn } from "../search/plans.ts";
 import { untestedOfSharing } from "../shared-trees.ts";
 import { FirstStart } from "./first-start.ts";
 import { halfOpenRemedyOf, patienceMsFor } from "./half-open.ts";
@@ -60,7 +61,7 @@ export class Services {
     this.#folder = folder;
     this.#world = world;
     this.#makeFault = makeFault;
-    this.#jobs = new Set(plan.commands?.jobs);
+    this.#jobs = new Set(commandsIn(plan).jobs);
     this.#policy = new RestartPolicy(folder);
     this.#firstStart =
       folder.services.length > 0 ? new FirstStart(folder, world, (name) => this.#restart(name)) : undefined;

@@ -10,6 +10,7 @@ import { faultText } from "../../../plan/faults/fault-text.ts";
 import { testMachine } from "../../../plan/folder-plan.ts";
 import type { Plan } from "../../../plan/plan.ts";
 import type { StoryStep } from "../../../verdict/run-result.ts";
+import { commandsIn } from "../search/plans.ts";
 
 /** A change of a file, or a send. The history has none of them. */
 export interface MachineStep extends Pick<StoryStep, "changes"> {
@@ -24,11 +25,7 @@ export interface MachineStep extends Pick<StoryStep, "changes"> {
 }
 
 /** @param unrecorded the steps of the machines around their faults */
-export function storyOf(
-  history: readonly HistoryEvent[],
-  plan: Pick<Plan, "faults" | "commands">,
-  unrecorded: readonly MachineStep[],
-): StoryStep[] {
+export function storyOf(history: readonly HistoryEvent[], plan: Plan, unrecorded: readonly MachineStep[]): StoryStep[] {
   const startEvents = history
     .filter((event) => event.type === "program")
     .flatMap(({ kind }, position) => (kind === "started" ? position : []));
@@ -47,16 +44,14 @@ const withoutLoops = (steps: readonly StoryStep[]): StoryStep[] =>
   steps.filter(({ kind, text }, at) => kind === "event" || [2, 4].some((back) => steps[at - back]?.text !== text));
 
 /** The commands, the faults and the ends of services. */
-function stepsOf(
-  history: readonly HistoryEvent[],
-  { faults, commands }: Pick<Plan, "faults" | "commands">,
-): StoryStep[] {
-  const jumpMs = commands?.pointFaults.find(({ by }) => by === "clockJump")?.jumpMs;
+function stepsOf(history: readonly HistoryEvent[], plan: Plan): StoryStep[] {
+  const { pointFaults } = commandsIn(plan);
+  const jumpMs = pointFaults.find(({ by }) => by === "clockJump")?.jumpMs;
   let jumps = 0;
   let isCut = false;
   const isReal = history.some((event) => event.type === "meta" && event.world === "real");
   let programEvents = 0;
-  const hasFaults = faults.length + (commands?.pointFaults.length ?? 0) > 0;
+  const hasFaults = plan.faults.length + pointFaults.length > 0;
   return history.flatMap((event): StoryStep | [] => {
     if (event.type === "meta") return [];
     const { atMs } = event;
@@ -91,7 +86,7 @@ function stepsOf(
     const isDiskError = event.fault === "failFile" || event.fault === "failSync";
     const text = isDiskError
       ? `at ${event.members.join()}, ${event.detail}`
-      : faultText(event, faults[event.planned ?? -1]?.fault);
+      : faultText(event, plan.faults[event.planned ?? -1]?.fault);
     // The simulator tells a loss in steps of its own.
     return {
       atMs,

@@ -4,7 +4,7 @@
 
 import { assert } from "../../../../core/index.ts";
 import type { PlannedCommands } from "../../../plan/folder-plan.ts";
-import { type Plan, planFormat, planVersion } from "../../../plan/plan.ts";
+import { type FolderTarget, type Plan, planFormat, planVersion } from "../../../plan/plan.ts";
 import { plainLink } from "../../../search/generate/generate-plan.ts";
 import type { Attempts, PlanList, SmallestPlan } from "../../../search/shrink/smallest-plan.ts";
 import { commandsOf, hostOfSuite, machinesOf, type TestFolder } from "../folder.ts";
@@ -28,12 +28,16 @@ export function baselinesOf(folder: TestFolder, seed: number): Plan[] {
       members: machinesOf(folder).map((name) => ({ name, config: {}, clockOffsetMs: 0, clockDriftPpm: 0 })),
       link: plainLink,
       syncMs: { min: 1, max: 3 },
-      commands: {
-        ...setUp,
-        starts: [...commandsOf(folder, "anytime"), ...drivers].map((name) => ({ atMs: 0, name })),
-        pointFaults: [],
-        sharesFiles: folder.checks !== "separate",
-        ...(hostOfSuite(folder) !== undefined && { sparesSuite: true }),
+      target: {
+        kind: "folder",
+        folder: { target: folder.target, hash: folder.hash },
+        commands: {
+          ...setUp,
+          starts: [...commandsOf(folder, "anytime"), ...drivers].map((name) => ({ atMs: 0, name })),
+          pointFaults: [],
+          sharesFiles: folder.checks !== "separate",
+          ...(hostOfSuite(folder) !== undefined && { sparesSuite: true }),
+        },
       },
       faults: [],
       clients: [],
@@ -45,21 +49,23 @@ export function baselinesOf(folder: TestFolder, seed: number): Plan[] {
 }
 
 /** The plan must be one of a folder. */
-export function commandsIn({ commands }: Plan): PlannedCommands {
-  assert(commands !== undefined, "the plan of a folder has commands");
-  return commands;
+export function folderIn({ target }: Plan): FolderTarget {
+  assert(target.kind === "folder", "only the plan of a folder has commands");
+  return target;
 }
+
+export const commandsIn = (plan: Plan): PlannedCommands => folderIn(plan).commands;
 
 /** Replaces some parts of the plan's commands. */
 export const withCommands = <Kind extends Plan>(plan: Kind, changes: Partial<PlannedCommands>): Kind => ({
   ...plan,
-  commands: { ...commandsIn(plan), ...changes },
+  target: { ...folderIn(plan), commands: { ...commandsIn(plan), ...changes } },
 });
 
 /** Says why the plan cannot run on this folder. */
-export function misfitOf({ commands, members }: Plan, folder: TestFolder): string | undefined {
-  if (commands === undefined) return "the plan is not one of a folder";
-  const names = [commands.first ?? [], commands.starts.map(({ name }) => name)].flat();
+export function misfitOf({ target, members }: Plan, folder: TestFolder): string | undefined {
+  if (target.kind !== "folder") return "the plan is not one of a folder";
+  const names = [target.commands.first ?? [], target.commands.starts.map(({ name }) => name)].flat();
   const missing = names.find((name) => !folder.commands.includes(name));
   if (missing !== undefined) return `the plan needs the command ${missing}`;
   const machines = members.map(({ name }) => name).join(", ");

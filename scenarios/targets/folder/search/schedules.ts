@@ -3,7 +3,7 @@
  * program raises or lowers.
  */
 
-import type { Plan } from "../../../plan/plan.ts";
+import { type Plan, traitsOfTarget } from "../../../plan/plan.ts";
 import { commandsIn, withCommands } from "./plans.ts";
 
 /**
@@ -11,7 +11,7 @@ import { commandsIn, withCommands } from "./plans.ts";
  * another kind of target.
  */
 export function atNeighbouringPoints(plan: Plan, steps: number): Plan[] | undefined {
-  return plan.commands && [steps, -steps].flatMap((by) => withMovedPoints(plan, by));
+  return traitsOfTarget(plan.target).hasPoints ? [steps, -steps].flatMap((by) => withMovedPoints(plan, by)) : undefined;
 }
 
 /** Empty if the drivers have no fault, or if one would precede the first step. */

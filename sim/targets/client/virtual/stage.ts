@@ -18,7 +18,7 @@ export class Stage {
 
   /** Returns when all members serve. They are Faultline's, unless the plan names builds of etcd. */
   constructor(plan: Plan, release: Release) {
-    this.cluster = plan.builds === undefined ? new OwnMembers(plan, release) : new EtcdMembers(plan);
+    this.cluster = plan.target.kind === "etcd" ? new EtcdMembers(plan) : new OwnMembers(plan, release);
     this.#seed = plan.seed;
   }
 

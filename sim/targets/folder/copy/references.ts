@@ -7,7 +7,7 @@ import { budgetNames } from "../../../../scenarios/plan/budget-limits.ts";
 import type { Plan } from "../../../../scenarios/plan/plan.ts";
 import { comparesFiles, type TestFolder } from "../../../../scenarios/targets/folder/folder.ts";
 import { isCrash } from "../../../../scenarios/targets/folder/point-fault-table.ts";
-import { commandsIn } from "../../../../scenarios/targets/folder/search/plans.ts";
+import { commandsIn, folderIn, withCommands } from "../../../../scenarios/targets/folder/search/plans.ts";
 import { hashOf } from "../../../go/compile/cache.ts";
 import { BuildError } from "../../../go/compile/go/build-error.ts";
 import { nsPerMs } from "../../../machine/timeline.ts";
@@ -32,7 +32,8 @@ export class References {
   constructor(plan: Plan, folder: TestFolder, source: RealFiles) {
     const { destruction: _none, tmp: _joined, ...commands } = commandsIn(plan);
     this.#plan = plan;
-    this.#baseline = { ...plan, faults: [], commands: { ...commands, pointFaults: [], largeBudgets: budgetNames } };
+    const bare = { ...plan, faults: [], target: { ...folderIn(plan), commands } };
+    this.#baseline = withCommands(bare, { pointFaults: [], largeBudgets: budgetNames });
     this.#folder = folder;
     this.#source = source;
   }
@@ -75,7 +76,8 @@ export class References {
   }
 
   #recallOr(which: "same" | "other", record: () => Recording | undefined): Recording | undefined {
-    const { seed, hazards, fileSystem, commands } = this.#baseline;
+    const { seed, hazards, fileSystem } = this.#baseline;
+    const commands = commandsIn(this.#baseline);
     const key = JSON.stringify([
       which,
       searchOf(this.#folder).id,

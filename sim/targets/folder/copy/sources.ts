@@ -7,6 +7,7 @@ import { getEnvironmentData, setEnvironmentData } from "node:worker_threads";
 import type { Plan } from "../../../../scenarios/plan/plan.ts";
 import type { CopySettings } from "../../../../scenarios/targets/folder/copy/copy.ts";
 import type { TestFolder } from "../../../../scenarios/targets/folder/folder.ts";
+import { commandsIn } from "../../../../scenarios/targets/folder/search/plans.ts";
 import { RealFiles } from "./real-files.ts";
 
 interface Search {
@@ -32,10 +33,10 @@ export const searchOf = (folder: TestFolder): Search =>
 /** @throws BuildError */
 export function sourceOf(folder: TestFolder, copy: CopySettings, plan: Plan): RealFiles {
   const { id, startMs } = searchOf(folder);
-  const { wallMs, user } = plan.commands ?? {};
+  const { wallMs, user } = commandsIn(plan);
   // The runs of one source share their first state, which has the clock.
   const key = `${id} ${folder.hash} ${wallMs} ${user}`;
-  const source = sources.get(key) ?? new RealFiles(folder, copy, startMs, plan.commands);
+  const source = sources.get(key) ?? new RealFiles(folder, copy, startMs, commandsIn(plan));
   sources.set(key, source);
   return source;
 }
