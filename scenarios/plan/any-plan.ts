@@ -5,7 +5,7 @@
 
 import { isRecord, issueText, listOf, objectOf, oneOfTexts, type Shape, satisfying, wholeNumber } from "../shape.ts";
 import type { Plan, PlannedTarget } from "./plan.ts";
-import { checkPlan, type PlanReading, parsePlanWith } from "./plan-format.ts";
+import { checkStored, type PlanReading, parsePlanWith } from "./plan-format.ts";
 import { type StepPlan, smallScopeNames, stepPlanFormat, stepPlanVersion } from "./step-plan.ts";
 
 /** The plan of any scope: a timeline for a cluster, or steps for a small scope. */
@@ -37,7 +37,7 @@ const stepPlanShape = objectOf({
 export const parseAnyPlan = (text: string): PlanReading<AnyPlan> => parsePlanWith(text, checkAnyPlan);
 
 function checkAnyPlan(value: unknown): PlanReading<AnyPlan> {
-  if (!isStepPlan(value)) return checkPlan(value);
+  if (!isStepPlan(value)) return checkStored(value);
   const issue = stepPlanShape(value, "plan");
   return issue === undefined ? { ok: true, plan: value } : { ok: false, error: issueText(issue) };
 }

@@ -81,7 +81,7 @@ export type PlanReading<Kind = Plan> =
   | { readonly ok: false; readonly error: string };
 
 /** Reads the text of a plan file. */
-export const parsePlan = (text: string): PlanReading => parsePlanWith(text, checkPlan);
+export const parsePlan = (text: string): PlanReading => parsePlanWith(text, checkStored);
 
 /** Reads the text of a plan file of any kind. An error names both releases if another one wrote the file. */
 export function parsePlanWith<Kind>(text: string, check: (value: unknown) => PlanReading<Kind>): PlanReading<Kind> {
@@ -105,8 +105,11 @@ export function splitReleases<Content>(content: Content): { readonly plan: Conte
   return { plan: { ...rest, ...Object.fromEntries(others) } as Content, ...releases, ...label };
 }
 
+/** Validates a plan as the reader of its file would. */
+export const checkPlan = (plan: Plan): PlanReading => checkStored(toStored(plan));
+
 /** Validates a value parsed from JSON: its shape, and the references between its parts. */
-export function checkPlan(value: unknown): PlanReading {
+export function checkStored(value: unknown): PlanReading {
   const firstIssue = originIssue(value) ?? depthIssue(value) ?? planShape(value, "plan");
   if (firstIssue !== undefined) return { ok: false, error: issueText(firstIssue) };
   const stored = value as StoredPlan; // the shape was checked above

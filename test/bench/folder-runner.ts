@@ -16,7 +16,7 @@ const plans: typeof import("../../scenarios/targets/folder/search/plans.ts") = a
 );
 const folders: typeof import("../../sim/targets/folder/subject.ts") = await built("sim/targets/folder/subject");
 const guest = await targets.guestOfTarget(target);
-assert(guest?.folder);
+assert(guest?.kind === "folder");
 const folder = folders.keptFolder(guest.folder);
 
 process.on("message", async (seed: number) => {

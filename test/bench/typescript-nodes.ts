@@ -4,7 +4,10 @@
  *
  *     npm run build && node test/bench/typescript-nodes.ts
  */
+
+import assert from "node:assert/strict";
 import { join } from "node:path";
+import { isGuestPlan } from "../../scenarios/plan/any-plan.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
 import { cpuOfTreeS } from "./cost/cpu-time.ts";
 import { printFigure } from "./cost/figure.ts";
@@ -38,7 +41,8 @@ async function callsPerCpuSecond(warming: readonly Plan[], plans: readonly Plan[
   const callsOf = async (all: readonly Plan[]): Promise<number> => {
     let calls = 0;
     for (const plan of all) {
-      const run = await pool.runOnGuests({ builds: [], ...plan });
+      assert(isGuestPlan(plan));
+      const run = await pool.runOnGuests(plan);
       if (run?.verdict !== "holds") throw new Error(`seed ${plan.seed} does not hold: ${JSON.stringify(run?.checks)}`);
       calls += run.operations;
     }
@@ -59,7 +63,8 @@ for (const [file, title] of Object.entries(subjects)) {
   const { store } = await storeTargetOf(path, "native");
   const warming = withoutStorms((seed) => planOf(searched, seed), 101, 12);
   const plans = withoutStorms((seed) => planOf(searched, seed), 1, 6);
-  const onNative = (all: readonly Plan[]): Plan[] => all.map((plan) => ({ ...plan, store }));
+  const onNative = (all: readonly Plan[]): Plan[] =>
+    all.map((plan) => ({ ...plan, target: { kind: "store", store, builds: [] } }));
   const inProcess = await callsPerCpuSecond(warming, plans);
   // Both sides warm up for about the same time.
   const native = await callsPerCpuSecond(onNative(warming.slice(0, 2)), onNative(plans));

@@ -9,6 +9,7 @@ import { join } from "node:path";
 import { beforeAll, describe, expect, test } from "vitest";
 import { readPlanFile } from "../../reports/files/plan-file.ts";
 import { isGuestPlan } from "../../scenarios/plan/any-plan.ts";
+import { buildsIn } from "../../scenarios/plan/plan.ts";
 import { buildsOfTarget } from "../../sim/targets/etcd/etcd-builds.ts";
 import { printedBy } from "../kit/printed.ts";
 import { run } from "../kit/run-command.ts";
@@ -25,7 +26,7 @@ const noGo = whyNoGo();
 
 const files = readdirSync(folder).filter((file) => {
   const { plan } = readPlanFile(join(folder, file));
-  return isGuestPlan(plan) && plan.builds.every(({ source }) => source === release);
+  return isGuestPlan(plan) && buildsIn(plan).every(({ source }) => source === release);
 });
 
 describe.skipIf(noGo !== undefined)(`on etcd ${release}${noGo === undefined ? "" : `: ${noGo}`}`, () => {

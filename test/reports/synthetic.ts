@@ -5,7 +5,7 @@
 
 import type { CheckResult } from "../../scenarios/check/verdict.ts";
 import type { HistoryEvent } from "../../scenarios/history/history.ts";
-import type { Plan } from "../../scenarios/plan/plan.ts";
+import { coreTarget, type Plan } from "../../scenarios/plan/plan.ts";
 import type { RunResult } from "../../scenarios/verdict/run-result.ts";
 import { verdictOfRun } from "../../scenarios/verdict/run-verdict.ts";
 
@@ -202,6 +202,7 @@ function syntheticPlan(members: readonly string[], durationMs: number): Plan {
     version: 1,
     scenario: "leader-killed-during-writes",
     seed: 42,
+    target: coreTarget,
     members: members.map((name) => ({ name, config: {}, clockOffsetMs: 0, clockDriftPpm: 0 })),
     link: { minDelayMs: 0, maxDelayMs: 3, lossPpm: 0, duplicatePpm: 0, reorderPpm: 0 },
     syncMs: { min: 0, max: 2 },

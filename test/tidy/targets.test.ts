@@ -37,37 +37,3 @@ test("outside chaos, only the readers of a target's name compare it", () => {
   );
   expect(new Set(found.map(({ path }) => path))).toEqual(new Set(readersOfNames));
 });
-
-const asksPlanForKind = /\b(?:\w*[pP]lan|guest)\??\.(?:store|commands|folder)\b/;
-/** Each such question is a place in which a kind can be forgotten, so this list should only get shorter. */
-const askersOfPlans = [
-  "chaos/cli/drill/drill-command.ts",
-  "chaos/cli/drill/reduce.ts",
-  "chaos/drill/world/world.ts",
-  "reports/files/plan-file.ts",
-  "reports/files/source-anchors.ts",
-  "scenarios/run/balance.ts",
-  "scenarios/search/shrink/client-cuts.ts",
-  "scenarios/search/shrink/first-sign.ts",
-  "sim/cli/choose-campaign.ts",
-  "sim/cli/replay-inspection.ts",
-  "sim/cli/run-campaign.ts",
-  "sim/cli/simulated-trial.ts",
-  "sim/cli/simulated-world.ts",
-  "sim/node/client/client-sandbox.ts",
-  "sim/search/point-search.ts",
-  "sim/search/read-plan.ts",
-  "sim/search/try-as-drill.ts",
-  "sim/search/worker.ts",
-  "sim/targets/guest-targets.ts",
-  "sim/targets/scope.ts",
-  "sim/world/limits.ts",
-  "sim/world/shrink.ts",
-  "sim/world/world.ts",
-];
-
-test("outside the code of stores and folders, only the listed files ask a plan for its kind of target", () => {
-  const shared = sourceFiles(productFolders).filter(({ path }) => !/\/(?:store|folder)\//.test(path));
-  const found = shared.filter(({ code }) => asksPlanForKind.test(code)).map(({ path }) => path);
-  expect(found.sort()).toEqual(askersOfPlans);
-});

@@ -4,7 +4,7 @@
 import { askedChecksOf } from "../../plan/checks.ts";
 import { isRepair } from "../../plan/faults/faults.ts";
 import type { Plan } from "../../plan/plan.ts";
-import { checkPlan, toStored } from "../../plan/plan-format.ts";
+import { checkPlan } from "../../plan/plan-format.ts";
 import type { GenerationContext, Scenario } from "../../plan/scenario.ts";
 
 /** How a world generates the plan of a seed. */
@@ -31,7 +31,7 @@ export function writtenPlanOf(scenario: Scenario, seed: number, generate: Genera
       `the fault ${late.fault.fault} at ${late.atMs} ms is not before the end of the fault phase at ${context.safetyMs} ms; move it, or raise durationMs`,
     );
   };
-  const reading = checkPlan(toStored(generate({ ...scenario, asked, faults }, seed)));
+  const reading = checkPlan(generate({ ...scenario, asked, faults }, seed));
   if (!reading.ok) throw new Error(reading.error);
   return reading.plan;
 }

@@ -13,7 +13,7 @@ import {
   type PlannedOperation,
   traitsOfTarget,
 } from "../../plan/plan.ts";
-import { checkPlan, toStored } from "../../plan/plan-format.ts";
+import { checkPlan } from "../../plan/plan-format.ts";
 import { isOfStore, storeWorkloadOf } from "../../workloads/index.ts";
 import { shortenedValue } from "../../workloads/large-values.ts";
 import type { Attempts, PlanList, SmallestPlan } from "./smallest-plan.ts";
@@ -113,8 +113,7 @@ export const callsOf = (clients: Plan["clients"]) =>
   clients.flatMap(({ calls }) => calls).sort((a, b) => a.atMs - b.atMs || a.id - b.id);
 
 /** Undefined for a plan that could not be read again, such as one that restores a disk without its copy. */
-export const readable = (plan: Plan): Plan | undefined =>
-  checkPlan(toStored({ ...plan, clients: [] })).ok ? plan : undefined;
+export const readable = (plan: Plan): Plan | undefined => (checkPlan({ ...plan, clients: [] }).ok ? plan : undefined);
 
 /** Halves the fault phase repeatedly, and removes the faults after its end. */
 function* shortenFaultPhase(smallest: SmallestPlan<Plan>): Attempts<Plan> {

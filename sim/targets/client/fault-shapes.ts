@@ -5,7 +5,7 @@
 import { site } from "../../../scenarios/plan/faults/fault-fields.ts";
 import { faultShapes } from "../../../scenarios/plan/faults/faults.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
-import { checkPlan, toStored } from "../../../scenarios/plan/plan-format.ts";
+import { checkPlan } from "../../../scenarios/plan/plan-format.ts";
 import {
   byTag,
   either,
@@ -106,7 +106,7 @@ export const plannedFaultShape = objectOf({ atMs: wholeNumber({ min: 0, max: day
 export function assertPlan(plan: Plan, faults: readonly ProgramFault[], place: string): void {
   const [problem] = faults.flatMap((fault) => durationProblemOf(fault) ?? []);
   if (problem !== undefined) throw new MisuseError(`${place}: ${problem}`);
-  const reading = checkPlan(toStored({ ...plan, faults: memberFaultsOf(faults) }));
+  const reading = checkPlan({ ...plan, faults: memberFaultsOf(faults) });
   if (reading.ok) return;
   const named = reading.error.replace(/^plan\.faults\S*:/, `${place}:`);
   throw new MisuseError(named.replace(/^plan\.members\S*\.config/, "options.memberSettings"));

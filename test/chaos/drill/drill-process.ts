@@ -9,6 +9,7 @@ import { join } from "node:path";
 import { expect, onTestFinished } from "vitest";
 import type { HistoryEvent } from "../../../scenarios/history/history.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
+import { serialisePlan } from "../../../scenarios/plan/plan-format.ts";
 import { builtProgram } from "../../kit/build.ts";
 import { drillPlanOf } from "./drill-plan.ts";
 
@@ -55,7 +56,7 @@ export const drill = (...args: readonly string[]) => begin(drillCommand(...args)
 
 export function planFile(plan: Plan): string {
   const path = join(directory, "plan.json");
-  writeFileSync(path, JSON.stringify(plan));
+  writeFileSync(path, serialisePlan(plan));
   return path;
 }
 

@@ -5,7 +5,7 @@ import { runMerge } from "../../../reports/cli/merge-command.ts";
 import { KnownFailures } from "../../../reports/files/known-failures.ts";
 import { readPlanFile } from "../../../reports/files/plan-file.ts";
 import { rewriteReport } from "../../../reports/files/rewrite-report.ts";
-import { parsePlan, planFileText, serialisePlan } from "../../../scenarios/plan/plan-format.ts";
+import { parsePlan, planFileText, serialisePlan, toStored } from "../../../scenarios/plan/plan-format.ts";
 import { toolVersion } from "../../../scenarios/version.ts";
 import { noteOnDigest } from "../../../sim/search/read-plan.ts";
 import { printedBy } from "../../kit/printed.ts";
@@ -24,7 +24,10 @@ test("a plan is the same whether or not its file names a release", () => {
 
 test("the refusal of another release's plan names both releases", () => {
   const error = expect.stringContaining(`(faultline 9.0.0 wrote this file, and this is ${toolVersion})`);
-  expect(parsePlan(JSON.stringify({ ...plan, tool: "faultline 9.0.0", novelty: 1 }))).toEqual({ ok: false, error });
+  expect(parsePlan(JSON.stringify({ ...toStored(plan), tool: "faultline 9.0.0", novelty: 1 }))).toEqual({
+    ok: false,
+    error,
+  });
 });
 
 test("a replay names both releases only if it differs", () => {
@@ -41,7 +44,7 @@ test("a replay with another digest names another release of Node", () => {
   for (const node of [process.versions.node, undefined])
     expect(noteOnDigest(fileOn(node), { digest: "0" })).not.toContain("Node");
   expect(JSON.stringify(readPlanFile(fileOn("18.0.0")).plan)).toBe(JSON.stringify(plan));
-  expect(parsePlan(JSON.stringify({ ...plan, node: 18 }))).toEqual({
+  expect(parsePlan(JSON.stringify({ ...toStored(plan), node: 18 }))).toEqual({
     ok: false,
     error: expect.stringContaining("node"),
   });

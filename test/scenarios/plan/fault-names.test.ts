@@ -1,6 +1,7 @@
 /*
  * The names with which users select and exclude faults.
  */
+
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { readPlanFile } from "../../../reports/files/plan-file.ts";
@@ -18,6 +19,7 @@ import { isMemberFault, type ProgramFault } from "../../../scenarios/targets/cli
 import { programMenu } from "../../../scenarios/targets/client/seeds/program-faults.ts";
 import { faultsOf, planOf } from "../../../scenarios/targets/client/seeds/seed-plans.ts";
 import { exceptedGapsOf, folderMenu, isExcepted } from "../../../scenarios/targets/folder/except.ts";
+import { folderIn } from "../../../scenarios/targets/folder/search/plans.ts";
 import { roundsPlanOf, roundsScenarioOf } from "../../../scenarios/targets/folder/search/rounds.ts";
 import { contractFields, exceptionsOf, storeMenu } from "../../../scenarios/targets/store/contract.ts";
 import type { StoreFacts } from "../../../scenarios/targets/store/facts.ts";
@@ -177,8 +179,10 @@ describe("each name in the result of a folder works in its except", () => {
     const path = folderWith(files);
     const plan = roundsPlanOf(readTestFolder(path), { seed: 1, random: new SimRandom(1), world });
     const folder = { target: `${path}:except=${stored},A=b`, hash: "0" };
-    const read = readPlanFile(temporaryFolder({ "plan.json": serialisePlan({ ...plan, folder }) }));
-    expect(read.plan).toMatchObject({ folder: { target: `${path}:except=${upgraded},A=b` } });
+    const read = readPlanFile(
+      temporaryFolder({ "plan.json": serialisePlan({ ...plan, target: { ...folderIn(plan), folder } }) }),
+    );
+    expect(read.plan).toMatchObject({ target: { folder: { target: `${path}:except=${upgraded},A=b` } } });
     expect(() => readTestFolder(folder.target)).toThrow('"partitions" is no kind of fault; write partition');
   });
 });

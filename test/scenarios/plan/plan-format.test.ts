@@ -3,8 +3,8 @@ import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { scenarioNamed, scenarios } from "../../../scenarios/catalog/index.ts";
 import type { PlannedFault } from "../../../scenarios/plan/faults/faults.ts";
-import type { Plan } from "../../../scenarios/plan/plan.ts";
-import { checkPlan, parseJson, parsePlan, serialisePlan } from "../../../scenarios/plan/plan-format.ts";
+import { coreTarget, type Plan } from "../../../scenarios/plan/plan.ts";
+import { checkPlan, parseJson, parsePlan, serialisePlan, toStored } from "../../../scenarios/plan/plan-format.ts";
 import type { Scenario } from "../../../scenarios/plan/scenario.ts";
 import { generatePlan } from "../../../scenarios/search/generate/generate-plan.ts";
 import { SimRandom } from "../../../sim/machine/random.ts";
@@ -27,6 +27,7 @@ const watch = {
 const small: Plan = {
   format: "faultline-plan",
   version: 1,
+  target: coreTarget,
   scenario: "by-hand",
   seed: 1,
   members: ["n1", "n2", "n3"].map((name) => ({
@@ -80,6 +81,34 @@ test("a plan written by hand can be read back unchanged", () => {
   expect(parsePlan(serialisePlan(small))).toEqual({ ok: true, plan: small });
 });
 
+const builds = [{ source: "3.7.5", version: "3.7.5", hash: "0", members: ["n1"] }];
+const store = { target: "kv.ts", hash: "0" };
+const folder = { target: "./ledger", hash: "0" };
+const simulated = { ...folder, native: { files: [], processor: "Z80" } };
+const commands = { starts: [], pointFaults: [] };
+
+test.each([
+  [coreTarget, {}],
+  [{ kind: "etcd", builds }, { builds }],
+  [
+    { kind: "store", store, builds },
+    { store, builds },
+  ],
+  [
+    { kind: "folder", folder, commands },
+    { folder, commands },
+  ],
+  [
+    { kind: "folder", folder: simulated, commands },
+    { folder: simulated, commands, builds: [] },
+  ],
+] as const)("a file has the fields of the target in its place (%#)", (target, fields) => {
+  const { target: _, ...shared } = small;
+  const text = serialisePlan({ ...small, target });
+  expect(JSON.parse(text)).toEqual({ ...shared, ...fields });
+  expect(parsePlan(text)).toMatchObject({ ok: true, plan: { target } });
+});
+
 /** It has a watch that starts at the newest revision. JSON cannot hold an offset of -0. */
 const withZeroOffset: [string, number] = ["heavy-load", 999_976];
 
@@ -97,7 +126,7 @@ forAll([fc.constantFrom(...scenarios.map(({ name }) => name)), fc.nat({ max: 1_0
 
 /** Replaces or removes the value at a path, as an editor might. */
 function edited(path: readonly (string | number)[], value?: unknown): string {
-  const copy: unknown = JSON.parse(JSON.stringify(small));
+  const copy: unknown = JSON.parse(serialisePlan(small));
   let place = copy as { [field: string | number]: unknown };
   for (const step of path.slice(0, -1)) place = place[step] as { [field: string | number]: unknown };
   const last = path[path.length - 1] as string | number;
@@ -122,6 +151,9 @@ const malformed: readonly (readonly [what: string, text: string, place: string, 
   ["a list", "[]", "plan", /is not an object/],
   ["another kind of file", '{"type":"meta"}', "plan.format", /give the plan\.json/],
   ["a newer version", edited(["version"], 2), "plan.version", /newer.*use the program that wrote it/],
+  ["a folder without commands", edited(["folder"], folder), "plan.commands", /is missing; give the plan\.json/],
+  ["commands without a folder", edited(["commands"], commands), "plan.folder", /is missing; give the plan\.json/],
+  ["two targets", JSON.stringify({ ...toStored(small), store, folder, commands }), "plan.store", /remove one/],
   ["an older version", edited(["version"], 0), "plan.version", /older/],
   ["a version that is not a number", edited(["version"], "1"), "plan.version", /not an integer/],
   [

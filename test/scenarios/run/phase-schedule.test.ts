@@ -5,7 +5,7 @@ import { resultOf } from "../../../scenarios/check/verdict.ts";
 import { compileHistory } from "../../../scenarios/history/compile-history.ts";
 import type { CallEvent, HistoryEvent, OperationAnswer, ReturnEvent } from "../../../scenarios/history/history.ts";
 import { at } from "../../../scenarios/plan/faults/timeline.ts";
-import type { Plan } from "../../../scenarios/plan/plan.ts";
+import { coreTarget, type Plan } from "../../../scenarios/plan/plan.ts";
 import { type FinalOutput, FinalSession } from "../../../scenarios/run/session/final.ts";
 import { type PhaseOutput, PhaseSchedule } from "../../../scenarios/run/session/phase-schedule.ts";
 import { Recorder } from "../../../scenarios/run/session/recorder.ts";
@@ -13,6 +13,7 @@ import { Recorder } from "../../../scenarios/run/session/recorder.ts";
 const plan: Plan = {
   format: "faultline-plan",
   version: 1,
+  target: coreTarget,
   scenario: "x",
   seed: 1,
   members: ["n1", "n2", "n3"].map((name) => ({ name, config: {}, clockOffsetMs: 0, clockDriftPpm: 0 })),

@@ -8,7 +8,7 @@ import { abilityNames } from "../../../scenarios/plan/faults/abilities.ts";
 import { kindsOfFault, possibilitiesOfEtcd } from "../../../scenarios/plan/faults/counted-faults.ts";
 import { faultNames, faultTable } from "../../../scenarios/plan/faults/faults.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
-import { parsePlan } from "../../../scenarios/plan/plan-format.ts";
+import { parsePlan, serialisePlan } from "../../../scenarios/plan/plan-format.ts";
 import { profiles, type WorldProfile } from "../../../scenarios/plan/profile.ts";
 import type { Scenario } from "../../../scenarios/plan/scenario.ts";
 import { generatePlan } from "../../../scenarios/search/generate/generate-plan.ts";
@@ -43,7 +43,7 @@ describe("a search of 110 runs", () => {
 
   test("generates valid plans, which their seeds repeat", () => {
     for (const plan of plans) {
-      expect(parsePlan(JSON.stringify(plan))).toMatchObject({ ok: true });
+      expect(parsePlan(serialisePlan(plan))).toMatchObject({ ok: true });
       expect(generatePlan(combined, { seed: plan.seed, random: randomOf(plan.seed), world: frugal })).toEqual(plan);
     }
   });

@@ -91,7 +91,7 @@ function shrink(seed: number, own: readonly PlannedFault[], bug: Bug, store = fa
   const smallest = new SmallestPlan<Plan>({
     ...base,
     seed,
-    store: { target: "kv.ts", hash: "0123456789abcdef" },
+    target: { kind: "store", store: { target: "kv.ts", hash: "0123456789abcdef" }, builds: [] },
     audits: ["checkpoints"],
     phases: { ...base.phases, safetyMs: 16_000 },
   });
@@ -173,9 +173,9 @@ test("the shrinking of a failure that every change loses comes to an end", () =>
 /** The input of a single cut, for a power loss of n2 during which the leader takes a snapshot. */
 function failedStore(operations = ["snapshot"]): FailedStore {
   const base = putsPlan([], [at(550).powerLoss("n2"), at(3_550).restart("n2")]);
-  const plan = {
+  const plan: Plan = {
     ...base,
-    store: { target: "kv.ts", hash: "0123456789abcdef" },
+    target: { kind: "store", store: { target: "kv.ts", hash: "0123456789abcdef" }, builds: [] },
     phases: { ...base.phases, safetyMs: 4_000 },
   };
   const failure = failureOf(runOf(plan, needsSnapshot));

@@ -119,6 +119,7 @@ test("a plan whose whole run shows another cause gives way to one that whole run
 });
 
 const store = { target: "kv.ts", hash: "0123456789abcdef" };
+const target = { kind: "store", store, builds: [] } as const;
 
 // The shrinker reads the facts of a store from the cache.
 beforeAll(() => {
@@ -132,7 +133,7 @@ function planOfRounds(): Plan {
   const faults = [...busy.faults, ...[3_000, 6_900, 7_700].map((ms) => at(ms).healAll())].sort(
     (a, b) => a.atMs - b.atMs,
   );
-  return { ...busy, store, faults, audits: ["checkpoints"] };
+  return { ...busy, target, faults, audits: ["checkpoints"] };
 }
 
 test("the first attempt is the failing round alone", async () => {
@@ -150,7 +151,7 @@ test("an attempt waits for the time limit of a read that hangs", async () => {
 
 test("the writes that wait in a halt are no evidence, because any others would do", async () => {
   const halts: Bug = ({ clients }) => ({ rule: "no-progress", calls: callsOf(clients).map(({ id }) => id) });
-  const { run } = await shrink({ ...busyPlan(), store }, halts, 1, "progress");
+  const { run } = await shrink({ ...busyPlan(), target }, halts, 1, "progress");
   expect(run && failureOf(run).violation).toMatchObject({ rule: "no-progress", calls: [] });
 });
 
@@ -158,7 +159,7 @@ test("a failure of a store that needs only the calls of its evidence loses all e
   const calls = [71, 72];
   const bug: Bug = ({ clients }) =>
     callsOf(clients).filter(({ id }) => calls.includes(id)).length === 2 ? { calls } : undefined;
-  const { plan } = await shrink({ ...busyPlan(), store }, bug, 3);
+  const { plan } = await shrink({ ...busyPlan(), target }, bug, 3);
   expect([plan.faults, callsOf(plan.clients).map(({ id }) => id)]).toEqual([[], [...calls, expect.any(Number)]]);
 });
 
@@ -171,7 +172,7 @@ test.each([
   const clients = [{ ...client, calls: [{ id: 1, atMs: 5, operation: { ...put, value } }] }];
   const bug: Bug = (of) =>
     callsOf(of.clients).some(({ operation: it }) => it.op === "put" && sizeOfValue(it.value) >= bytes) ? {} : undefined;
-  const { plan } = await shrink({ ...putsPlan(builds, []), store, clients }, bug);
+  const { plan } = await shrink({ ...putsPlan(builds, []), target, clients }, bug);
   expect(callsOf(plan.clients)).toMatchObject([{ operation: { value: expected } }]);
 });
 

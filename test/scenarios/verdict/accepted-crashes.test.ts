@@ -37,7 +37,8 @@ test.for<[string, (line: number) => string]>([
   const path = temporaryFolder({ [`src/${file}`]: source });
   const crashAt = (line: number) => crashOf(logOf(line).split("\n"));
   const excusedLines = () => [2, 4, 6].filter((line) => open(path).nameOf(crashAt(line)) !== undefined);
-  open(path).offer(crashAt(4), { ...quietPlan([]), store: { target: `${join(path, "kv.ts")}:at=/a/b`, hash: "0" } });
+  const store = { target: `${join(path, "kv.ts")}:at=/a/b`, hash: "0" };
+  open(path).offer(crashAt(4), { ...quietPlan([]), target: { kind: "store", store, builds: [] } });
   expect(excusedLines()).toEqual([4]);
   writeFileSync(join(path, "src", file), `start()\n\n${source}`);
   expect(excusedLines()).toEqual([6]);

@@ -266,13 +266,13 @@ test.each([
   ["before", store().cut().heal().put("a").put("b").get("a"), undefined],
 ])("the report says whether a violation needs no fault, with a partition %s it", (_case, history, origin) => {
   const quiet = quietPlan([]);
-  const plan = { ...quiet, builds: [], link: { ...quiet.link, lossPpm: 0 } };
+  const plan = { ...quiet, target: { kind: "etcd", builds: [] } as const, link: { ...quiet.link, lossPpm: 0 } };
   expect(violationOf({ ...history.end(), plan })?.origin).toBe(origin);
 });
 
 test("a write that is lost without any fault is not said to have several", () => {
   const quiet = quietPlan([]);
-  const plan = { ...quiet, builds: [], link: { ...quiet.link, lossPpm: 0 } };
+  const plan = { ...quiet, target: { kind: "etcd", builds: [] } as const, link: { ...quiet.link, lossPpm: 0 } };
   expect(violationOf({ ...store().loses().end(), plan })?.origin).toBe(
     "It was acknowledged at 2.010 s. No fault is needed: none was injected before the violation.",
   );
@@ -283,7 +283,12 @@ test.each([
   ["the pauses of a checkpoint", store().healAll(), { audits: ["majority"] }],
 ] as const)("a violation may need %s, which the history lacks", (_case, history, planned) => {
   const quiet = quietPlan([]);
-  const plan = { ...quiet, builds: [], link: { ...quiet.link, lossPpm: 0 }, ...planned };
+  const plan = {
+    ...quiet,
+    target: { kind: "etcd", builds: [] } as const,
+    link: { ...quiet.link, lossPpm: 0 },
+    ...planned,
+  };
   const told = violationOf({ ...history.put("a").put("b").get("a").end(), plan });
   expect([told?.name, told?.origin]).toEqual(["stale read", undefined]);
 });

@@ -6,7 +6,7 @@ import { linesOfSteps } from "../../../reports/explain/explanation.ts";
 import { scenarioNamed } from "../../../scenarios/catalog/index.ts";
 import { at } from "../../../scenarios/plan/faults/timeline.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
-import { serialisePlan } from "../../../scenarios/plan/plan-format.ts";
+import { serialisePlan, toStored } from "../../../scenarios/plan/plan-format.ts";
 import type { RunSummary } from "../../../scenarios/verdict/run-result.ts";
 import { chooseCampaign, withDefaultSearch } from "../../../sim/cli/choose-campaign.ts";
 import { planOf } from "../../../sim/scopes/cluster/runner.ts";
@@ -186,7 +186,7 @@ describe("faultline replay and shrink", () => {
     expect(await run(["shrink", written(plan)])).toBe(2);
     expect(await run(["replay", join(folder, "none")])).toBe(2);
     expect(printed.stderr).toContain("does not exist");
-    writeFileSync(join(folder, "new.json"), JSON.stringify({ ...plan, version: 99 }));
+    writeFileSync(join(folder, "new.json"), JSON.stringify({ ...toStored(plan), version: 99 }));
     expect(await run(["replay", join(folder, "new.json")])).toBe(2);
     expect(printed.stderr).toContain("99");
   });

@@ -8,8 +8,7 @@ import { expect, test } from "vitest";
 import { toHold } from "../../../check.ts";
 import { readPlanFile } from "../../../reports/files/plan-file.ts";
 import { presentMachine } from "../../../scenarios/plan/machine-label.ts";
-import type { Plan } from "../../../scenarios/plan/plan.ts";
-import { serialisePlan } from "../../../scenarios/plan/plan-format.ts";
+import type { StoredPlan } from "../../../scenarios/plan/plan-format.ts";
 import { replayKnown, replayPlan } from "../../../sim.ts";
 import { examples } from "../../chaos/package/examples.ts";
 import { builtProgram } from "../../kit/build.ts";
@@ -62,13 +61,13 @@ function project() {
     spawnSync(process.execPath, [builtProgram, ...words.split(" ")], { cwd, encoding: "utf8" });
   const sim = `sim --target ${join(cwd, "kv.ts")} --jobs 1 --no-shrink --drills 0`;
   const found = faultline(`${sim} --from kill.ts --json`);
-  const { digest: _, ...plan }: Plan = JSON.parse(
+  const { digest: _, ...plan }: StoredPlan = JSON.parse(
     readFileSync(join(cwd, JSON.parse(found.stdout).run, "plan.json"), "utf8"),
   );
   const calls = [{ id: 1, atMs: 400, operation: { op: "put", key: "k00", value: "v1" } as const }];
   const clients = plan.clients.slice(0, 1).map((client) => ({ ...client, calls }));
   mkdirSync(join(cwd, "known/lost"), { recursive: true });
-  writeFileSync(join(cwd, "known/lost/plan.json"), serialisePlan({ ...plan, clients }));
+  writeFileSync(join(cwd, "known/lost/plan.json"), JSON.stringify({ ...plan, clients }));
   const use = (server: keyof typeof servers): void => writeFileSync(join(cwd, "server.mjs"), servers[server]);
   return { cwd, faultline, sim, use };
 }

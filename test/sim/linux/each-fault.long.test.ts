@@ -85,8 +85,9 @@ test.for([
   ["etcd@3.7.5", whyNoGo()],
 ] as const)("each fault that %s offers takes effect", async ([target, lack], { skip }) => {
   skip(lack !== undefined, lack);
-  const builds = (await guestOfTarget(target))?.builds;
-  assert(builds !== undefined);
+  const guest = await guestOfTarget(target);
+  assert(guest?.kind === "etcd");
+  const { builds } = guest;
   // A target with one build has no other release to change to.
   const offered = faultNames.filter((name) => {
     const { needs, isRepair } = faultTable[name];

@@ -19,7 +19,7 @@ afterEach(() => void vi.unstubAllEnvs());
 
 async function member() {
   const target = await guestOfTarget("faultline-native");
-  assert(target !== undefined);
+  assert(target?.kind === "etcd");
   return target;
 }
 

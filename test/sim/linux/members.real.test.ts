@@ -45,15 +45,16 @@ test.each([
 
 test.for(["faultline-native", "etcd"])("%s gets only the flags that it knows", async (target, { skip }) => {
   skip(target === "etcd" && whyNoStockEtcd !== undefined, whyNoStockEtcd);
-  const build = (await guestOfTarget(target))?.builds[0];
-  assert(build !== undefined);
+  const guest = await guestOfTarget(target);
+  assert(guest?.kind === "etcd" && guest.builds[0] !== undefined);
   const member = { config: {}, flags: ["--max-txn-ops=9", "--no-such=1"] };
-  const { flags, changed } = programOf({ ...build, members: [] }).settingsOf(member);
+  const { flags, changed } = programOf({ ...guest.builds[0], members: [] }).settingsOf(member);
   expect([flags.at(-1), changed]).toEqual(["--max-txn-ops=9", [{ given: "--no-such=1" }]]);
 });
 
 test("a plan names the binary on which it ran, and takes no other in silence", async () => {
   const { planOf, searched, selection } = subjectOf({
+    kind: "etcd",
     builds: [{ source: "/gone/etcd", version: "3.6.0", hash: "0", native }],
   });
   const plan = planOf(searched, 1);
@@ -64,7 +65,7 @@ test("a plan names the binary on which it ran, and takes no other in silence", a
 
 test("a short search of the member has each loss of a disk, each exercise and procedure, and the ends of its topics", () => {
   const builds = [{ source: "faultline", command: "faultline", version: "0", hash: "0", native }];
-  const { searched: scenario, profile } = subjectOf({ builds });
+  const { searched: scenario, profile } = subjectOf({ kind: "etcd", builds });
   const search = new PlanSearch({
     scenario,
     profile,

@@ -7,7 +7,8 @@ import { join } from "node:path";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { InvariantViolation } from "../../../core/index.ts";
 import { at } from "../../../scenarios/plan/faults/timeline.ts";
-import type { Plan } from "../../../scenarios/plan/plan.ts";
+import { type Plan, storeIn } from "../../../scenarios/plan/plan.ts";
+import { toStored } from "../../../scenarios/plan/plan-format.ts";
 import { Futexes } from "../../../sim/linux/kernel/futexes.ts";
 import { guestScope } from "../../../sim/targets/scope.ts";
 import { printedBy } from "../../kit/printed.ts";
@@ -39,7 +40,7 @@ describe.skipIf(reason)(`with Redis${reason ? ` (${reason})` : ""}`, () => {
     const plan = await shortPlan("redis", faults);
     const [first, again] = [await guestScope.run(plan), await guestScope.run(plan)];
     expect([first.verdict, first.digest]).toEqual(["holds", again.digest]);
-    expect(plan.store?.native?.version).toMatch(/^\d+\.\d+\.\d+$/);
+    expect(storeIn(plan)?.native?.version).toMatch(/^\d+\.\d+\.\d+$/);
     expect(first.checks).toContainEqual(expect.objectContaining({ name: "leaks", verdict: "holds", judged: 1 }));
     expect((await guestScope.run(await shortPlan("redis:appendfsync=no", faults))).verdict).toBe("violated");
   });
@@ -129,13 +130,13 @@ describe.skipIf(reason)(`with Redis${reason ? ` (${reason})` : ""}`, () => {
 
   test("a replay names what differs from the system of the plan, and writes a core file", async () => {
     const plan = await shortPlan("redis");
-    const { store = expect.unreachable() } = plan;
+    const store = storeIn(plan) ?? expect.unreachable();
     const files = store.native?.files.map((file) => (file.name === "libc.so.6" ? { ...file, hash: "0" } : file));
     const out = temporaryFolder();
     const path = join(out, "plan.json");
     writeFileSync(
       path,
-      JSON.stringify({ ...plan, store: { ...store, native: { ...store.native, files, processor: "Z80" } } }),
+      JSON.stringify({ ...toStored(plan), store: { ...store, native: { ...store.native, files, processor: "Z80" } } }),
     );
     const { stdout, stderr } = await faultline(["replay", path, "--until-ms", "50", "--debug", "n1", "--out", out]);
     expect(stderr).toMatch(/may differ: libc\.so\.6 differs; the processor is .*, not Z80\n/);

@@ -1,10 +1,12 @@
 /*
  * Which further schedules a kept plan gets, and which of their runs is its result.
  */
+
 import { expect, test } from "vitest";
 import { lackingResult, unknownResult } from "../../../scenarios/check/verdict.ts";
-import type { AnyPlan } from "../../../scenarios/plan/any-plan.ts";
+import { type AnyPlan, isGuestPlan } from "../../../scenarios/plan/any-plan.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
+import { commandsIn } from "../../../scenarios/targets/folder/search/plans.ts";
 import type { RunResult } from "../../../scenarios/verdict/run-result.ts";
 import { scopes } from "../../../sim/scopes/scopes.ts";
 import { furtherSchedulesMax, runKeptPlan } from "../../../sim/search/further-schedules.ts";
@@ -61,8 +63,13 @@ test("only an exact repeat of the recorded run gets no further schedule", async 
 
 test("the fault of a folder moves to the neighbouring points", async () => {
   const pointFaults = [{ by: "kill", node: "test", during: "drivers", point: 2 } as const];
-  const { plans } = await replayed({ ...plan, commands: { starts: [], pointFaults } }, ["holds"]);
-  const points = plans.map((each) => ("commands" in each ? each.commands?.pointFaults[0]?.point : undefined));
+  const target = {
+    kind: "folder",
+    folder: { target: "./a", hash: "0" },
+    commands: { starts: [], pointFaults },
+  } as const;
+  const { plans } = await replayed({ ...plan, target }, ["holds"]);
+  const points = plans.map((each) => isGuestPlan(each) && commandsIn(each).pointFaults[0]?.point);
   expect(points.slice(0, 6)).toEqual([2, 3, 1, 4, 2, 5]);
 });
 

@@ -9,6 +9,7 @@ import { expect } from "vitest";
 import { generateDrill } from "../../../chaos/drill/record/drill-plans.ts";
 import { at } from "../../../scenarios/plan/faults/timeline.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
+import { serialisePlan } from "../../../scenarios/plan/plan-format.ts";
 import { scenario } from "../../../scenarios/search/authoring/define-scenario.ts";
 import type { RunResult } from "../../../scenarios/verdict/run-result.ts";
 import { guestOfTarget } from "../../../sim/targets/guest-targets.ts";
@@ -56,7 +57,7 @@ export async function runIn(
     expectTrueSteps(run, target);
     return run;
   }
-  const files = { "plan.json": JSON.stringify({ ...generateDrill(given, 1), audits }) };
+  const files = { "plan.json": serialisePlan({ ...generateDrill(given, 1), audits }) };
   const out = temporaryFolder();
   const { stderr } = faultline(["drill", "--plan", "plan.json", "--target", target, "--out", out], files);
   const directory = readdirSync(out).find((name) => name.startsWith(given.name)) ?? expect.unreachable(stderr);

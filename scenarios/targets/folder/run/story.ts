@@ -25,7 +25,11 @@ export interface MachineStep extends Pick<StoryStep, "changes"> {
 }
 
 /** @param unrecorded the steps of the machines around their faults */
-export function storyOf(history: readonly HistoryEvent[], plan: Plan, unrecorded: readonly MachineStep[]): StoryStep[] {
+export function storyOf(
+  history: readonly HistoryEvent[],
+  plan: Pick<Plan, "faults" | "target">,
+  unrecorded: readonly MachineStep[],
+): StoryStep[] {
   const startEvents = history
     .filter((event) => event.type === "program")
     .flatMap(({ kind }, position) => (kind === "started" ? position : []));
@@ -44,7 +48,7 @@ const withoutLoops = (steps: readonly StoryStep[]): StoryStep[] =>
   steps.filter(({ kind, text }, at) => kind === "event" || [2, 4].some((back) => steps[at - back]?.text !== text));
 
 /** The commands, the faults and the ends of services. */
-function stepsOf(history: readonly HistoryEvent[], plan: Plan): StoryStep[] {
+function stepsOf(history: readonly HistoryEvent[], plan: Pick<Plan, "faults" | "target">): StoryStep[] {
   const { pointFaults } = commandsIn(plan);
   const jumpMs = pointFaults.find(({ by }) => by === "clockJump")?.jumpMs;
   let jumps = 0;

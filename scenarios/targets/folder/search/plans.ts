@@ -49,12 +49,12 @@ export function baselinesOf(folder: TestFolder, seed: number): Plan[] {
 }
 
 /** The plan must be one of a folder. */
-export function folderIn({ target }: Plan): FolderTarget {
+export function folderIn({ target }: Pick<Plan, "target">): FolderTarget {
   assert(target.kind === "folder", "only the plan of a folder has commands");
   return target;
 }
 
-export const commandsIn = (plan: Plan): PlannedCommands => folderIn(plan).commands;
+export const commandsIn = (plan: Pick<Plan, "target">): PlannedCommands => folderIn(plan).commands;
 
 /** Replaces some parts of the plan's commands. */
 export const withCommands = <Kind extends Plan>(plan: Kind, changes: Partial<PlannedCommands>): Kind => ({

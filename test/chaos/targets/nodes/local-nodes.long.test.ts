@@ -1,6 +1,7 @@
 /*
  * The whole command on clusters of stock etcd and of ZooKeeper that scripts of this machine kill, start and restore.
  */
+
 import { spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
@@ -11,6 +12,7 @@ import { freePorts } from "../../../../chaos/cluster/link/free-ports.ts";
 import { faultlineCommand } from "../../../../chaos/cluster/programs.ts";
 import type { PlannedFault } from "../../../../scenarios/plan/faults/faults.ts";
 import { at } from "../../../../scenarios/plan/faults/timeline.ts";
+import { serialisePlan } from "../../../../scenarios/plan/plan-format.ts";
 import { temporaryFolder } from "../../../kit/temporary-folder.ts";
 import { waitUntil } from "../../../kit/wait-until.ts";
 import { stockEtcd, whyNoStockEtcd } from "../../cluster/stock-etcd.ts";
@@ -39,7 +41,7 @@ async function startNodes() {
     const plan = patientPlanOf({ faults, safetyMs: (faults.at(-1)?.atMs ?? 0) + 1_000 });
     writeFileSync(
       join(cwd, "plan.json"),
-      JSON.stringify({ ...plan, phases: { ...plan.phases, progressBoundMs: 20_000 } }),
+      serialisePlan({ ...plan, phases: { ...plan.phases, progressBoundMs: 20_000 } }),
     );
     writeFileSync(join(cwd, "nodes.json"), JSON.stringify({ nodes, commands: { kill, start, ...own }, ...settings }));
     const { command, args } = faultlineCommand(

@@ -21,6 +21,7 @@ import { parseTarget } from "../../../../chaos/targets/parse-target.ts";
 import { type Cluster, startCluster } from "../../../../index.ts";
 import type { Fault } from "../../../../scenarios/plan/faults/faults.ts";
 import type { Plan } from "../../../../scenarios/plan/plan.ts";
+import { serialisePlan } from "../../../../scenarios/plan/plan-format.ts";
 import { temporaryFolder } from "../../../kit/temporary-folder.ts";
 import { waitUntil } from "../../../kit/wait-until.ts";
 import { failedChecks } from "../../drill/drill-plan.ts";
@@ -156,7 +157,7 @@ describe("three nodes with the operator's data", () => {
     const before = await content();
     const plan = write(
       "plan.json",
-      JSON.stringify(
+      serialisePlan(
         planOf(
           [
             { fault: "cutOneWay", from: "n1", to: "n3" },

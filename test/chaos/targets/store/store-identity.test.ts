@@ -9,7 +9,7 @@ import { capabilitiesFrom } from "../../../../chaos/drill/machine/abilities.ts";
 import { parseTarget } from "../../../../chaos/targets/parse-target.ts";
 import { readPlanFile } from "../../../../reports/files/plan-file.ts";
 import { compileStore, plannedTargetOf } from "../../../../reports/load/compile-store.ts";
-import { serialisePlan } from "../../../../scenarios/plan/plan-format.ts";
+import { toStored } from "../../../../scenarios/plan/plan-format.ts";
 import { temporaryFolder } from "../../../kit/temporary-folder.ts";
 import { quietPlan } from "../../../sim/scopes/cluster/quiet-plan.ts";
 
@@ -47,8 +47,8 @@ test("a plan finds its store file after the project has moved, from any working 
   onTestFinished(() => process.chdir(before));
   const root = temporaryFolder({ "old/stores/kv.ts": "", "old/known/a/plan.json": "", "elsewhere/x": "" });
   const write = (project: string, target: string): void => {
-    const plan = { ...quietPlan([]), builds: [], store: { target, hash: "0123456789abcdef" } };
-    writeFileSync(join(root, project, "known/a/plan.json"), serialisePlan(plan));
+    const plan = { ...toStored(quietPlan([])), builds: [], store: { target, hash: "0123456789abcdef" } };
+    writeFileSync(join(root, project, "known/a/plan.json"), JSON.stringify(plan));
   };
   const readFrom = (folder: string) => {
     process.chdir(join(root, folder));

@@ -1,8 +1,10 @@
 /*
  * Runaway nodes and commands in the simulator.
  */
+
 import assert from "node:assert";
 import { describe, expect, test } from "vitest";
+import { commandsIn } from "../../../../scenarios/targets/folder/search/plans.ts";
 import { symptomsOf } from "../../../../scenarios/verdict/signature/causes.ts";
 import { guestOfTarget } from "../../../../sim/targets/guest-targets.ts";
 import { guestScope } from "../../../../sim/targets/scope.ts";
@@ -70,7 +72,10 @@ describe.skipIf(notNative)(`natively${notNative ? ` (${notNative})` : ""}`, { ti
     const singleton_driver_a = `perl -e 'vec($heap, 2e8, 8) = 1'; : >g`;
     const folder = folderWith({ ...check, first_a: ": >f", singleton_driver_a });
     const { verdict, finished } = await searched(`${folder}:${onlyCrashes}+powerLoss`);
-    expect([verdict, finished.at(-1)?.task.plan?.commands?.largeBudgets]).toEqual(["holds", ["residentMb"]]);
+    expect([verdict, commandsIn(finished.at(-1)?.task.plan ?? expect.unreachable()).largeBudgets]).toEqual([
+      "holds",
+      ["residentMb"],
+    ]);
   });
 
   test("holes, reserved blocks, removed files, ticks, reserved addresses and shared pages are free", async () => {

@@ -6,6 +6,8 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { beforeEach, expect, test } from "vitest";
 import { readPlanFile } from "../../../../reports/files/plan-file.ts";
+import { toStored } from "../../../../scenarios/plan/plan-format.ts";
+import { folderIn } from "../../../../scenarios/targets/folder/search/plans.ts";
 import { processor } from "../../../../sim/linux/processor/current.ts";
 import { otherArchitectureOf } from "../../../../sim/targets/other-system.ts";
 import { printedBy } from "../../../kit/printed.ts";
@@ -29,10 +31,10 @@ const faultline = (...words: string[]) => printedBy(() => run(words));
 async function foreignPlan() {
   const target = folderWith(commands);
   const plan = await writtenPlanOf(target, [{ by: "kill", node: "test", point: 1 }]);
-  expect(plan.folder?.native?.architecture).toBe(own.text);
-  const native = { ...plan.folder?.native, architecture: other.text };
+  expect(folderIn(plan).folder.native?.architecture).toBe(own.text);
+  const native = { ...folderIn(plan).folder.native, architecture: other.text };
   const recorded = { digest: "0", projectFiles: [{ name: "/usr/bin/dash", hash: "0" }] };
-  const text = JSON.stringify({ ...plan, ...recorded, folder: { target, hash: "0", images: {}, native } });
+  const text = JSON.stringify({ ...toStored(plan), ...recorded, folder: { target, hash: "0", images: {}, native } });
   const known = temporaryFolder({ "bug/plan.json": text });
   return { target, known, path: join(known, "bug/plan.json") };
 }

@@ -19,7 +19,7 @@ function judged(absence: Absence, { place = "server.ts:1:1", isLater = false, la
   absences.hasStarted = true;
   absences.noteExit(lastWords, undefined);
   const store = { target: "kv.ts", hash: "0", baseline: { doesWithout: ["reads /etc/known"] } };
-  const plan = { faults: [], store } as unknown as Plan;
+  const plan = { faults: [], target: { kind: "store", store } } as unknown as Plan;
   const checks = [{ ...resultOf("durable", [], 1, ""), verdict: "violated" as const }];
   const run: Pick<RunResult, "scenario" | "plan" | "history" | "checks" | "verdict" | "untested" | "unmetNeed"> = {
     ...{ scenario: "faults", plan, history: [], checks },

@@ -43,7 +43,7 @@ async function run({ file, starts = 1, killAtEffect, losesPower, isKept }: LoneT
   const result: LoneResult = { lines: [] };
   const ofClient = (what: unknown): void => void result.lines.push(`the client got: ${what}`);
   const sandbox = new ClientSandbox(
-    { seed: 1, store: { target: file, hash: "", inProcess: true } },
+    { seed: 1, inProcess: true },
     { onUncaught: ofClient, onUnsupported: ofClient, onLine: ofClient },
   );
   sandbox.connect({ network: machine.network, ip: 0, hosts: new Map() });

@@ -1,7 +1,9 @@
 /*
  * Virtual time beside a shell command, which runs in real time.
  */
+
 import { afterEach, expect, test, vi } from "vitest";
+import { coreTarget } from "../../../../scenarios/plan/plan.ts";
 import { VirtualRunTime } from "../../../../sim/targets/client/virtual/run-time.ts";
 import { Stage } from "../../../../sim/targets/client/virtual/stage.ts";
 import { putsPlan } from "../etcd/puts-plan.ts";
@@ -9,7 +11,7 @@ import { putsPlan } from "../etcd/puts-plan.ts";
 afterEach(() => vi.restoreAllMocks());
 
 test("a shell command is served although the simulation is slower than real time", async () => {
-  const { builds: _none, ...plan } = putsPlan([], []);
+  const plan = { ...putsPlan([], []), target: coreTarget };
   const stage = new Stage({ ...plan, clients: [] }, { version: "3.6.0", storageVersion: "3.6.0" });
   const time = new VirtualRunTime(stage);
   let delayMs = 0;

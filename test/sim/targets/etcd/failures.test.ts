@@ -69,7 +69,14 @@ test("the shrinking and the drill of a run are told only for the cause that they
 
 test("a cache that was deleted during a search is an error of the user, not of the scenario", async () => {
   vi.stubEnv("FAULTLINE_CACHE", join(temporaryFolder(), "deleted"));
-  const task = { scope: "cluster", scenario: "puts", seed: 1, variations: [], guest: { builds: [] }, plan } as const;
+  const task = {
+    scope: "cluster",
+    scenario: "puts",
+    seed: 1,
+    variations: [],
+    guest: { kind: "etcd", builds: [] },
+    plan,
+  } as const;
   expect(await runBatch({ tasks: [task], mode: defaultMode })).toEqual({
     usageError: expect.stringMatching(/was removed from .*deleted: start the command again/),
   });

@@ -1,4 +1,4 @@
-import { type Plan, planFormat, planVersion } from "../../../../scenarios/plan/plan.ts";
+import { coreTarget, type Plan, planFormat, planVersion } from "../../../../scenarios/plan/plan.ts";
 import { withBuilds } from "../../../../sim/targets/etcd/builds.ts";
 import type { Build } from "../../../../sim/world/target.ts";
 
@@ -14,6 +14,7 @@ export function putsPlan(builds: readonly Build[], faults: Plan["faults"]): Plan
     version: planVersion,
     scenario: "puts",
     seed: 1,
+    target: coreTarget,
     members: ["n1", "n2", "n3"].map((name) => ({ name, config: {}, clockOffsetMs: 0, clockDriftPpm: 0 })),
     link: { minDelayMs: 0, maxDelayMs: 2, lossPpm: 0, duplicatePpm: 0, reorderPpm: 0 },
     syncMs: { min: 0, max: 2 },

@@ -42,7 +42,10 @@ const jsonOf = (services: Services, rest = {}): string =>
     ...rest,
     services: Object.fromEntries(Object.entries(services).map(([name, it]) => [name, { image: "app:1", ...it }])),
   });
-const read = async (target: string) => keptFolder((await guestOfTarget(target))?.folder ?? expect.unreachable());
+async function read(target: string) {
+  const guest = await guestOfTarget(target);
+  return keptFolder(guest?.kind === "folder" ? guest.folder : expect.unreachable());
+}
 const containerIn = async (target: string) => (await read(target)).services[0]?.container;
 
 describe.skipIf(whyNoImages() ?? whyNotNative())("a compose file", () => {
@@ -179,7 +182,7 @@ describe.skipIf(whyNoImages() ?? whyNotNative())("a compose file", () => {
     const { untested } = await read(folderOf({ a }, { driver_b: "" }));
     expect(untested?.at(-1)).toMatchObject({ kind: "file", name: "driver_b" });
     const crashTest = await read(folderWith({ anytime_a: "", "docker-compose-3-node.yml": "" }));
-    const check = new CommandCheck(crashTest, { faults: [] });
+    const check = new CommandCheck(crashTest, { faults: [], commands: { starts: [], pointFaults: [] } });
     check.noteHang("anytime_a");
     expect(check.result(undefined).violations[0]?.remedy).toMatch(/3-node.yml, give that file to --target; /);
     expect(printed).toMatch(/typo does not exist.*3-node.yml is not used/s);

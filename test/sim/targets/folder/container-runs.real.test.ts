@@ -42,7 +42,7 @@ async function composed(services: object, networks = {}) {
   const path = folderWith({ "compose.json": JSON.stringify({ services, networks }).replaceAll("$", "$$$$") });
   cpSync(images, join(path, "images"), { recursive: true });
   const guest = await guestOfTarget(`${path}:commandMs=30000`);
-  assert(guest?.folder);
+  assert(guest?.kind === "folder");
   const folder = keptFolder(guest.folder);
   const [plan] = baselinesOf(folder, 1).map((it) => subjectOf(guest).complete(it));
   assert(plan);

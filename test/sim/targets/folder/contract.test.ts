@@ -56,7 +56,7 @@ function verdictOf(situation: Situation, output: string, { code = 1 } = {}): str
       return { fault: made, result: { members: [fault.target] }, beganMs: ms, atMs: ms };
     })
     .filter((it) => it.atMs <= atMs);
-  const check = new CommandCheck(folder, { faults: [] });
+  const check = new CommandCheck(folder, { faults: [], commands: { starts: [], pointFaults: [] } });
   if (name === "eventually_a") check.phase = "recovery";
   check.noteFault(fault);
   check.noteEvidence();

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import { readTestFolder } from "../../../../reports/load/test-folder.ts";
 import type { Container } from "../../../../scenarios/targets/folder/container.ts";
-import { baselinesOf, withCommands } from "../../../../scenarios/targets/folder/search/plans.ts";
+import { baselinesOf, commandsIn, withCommands } from "../../../../scenarios/targets/folder/search/plans.ts";
 import { containerRootOf } from "../../../../sim/linux/files/container-root.ts";
 import { afterNewerFiles, dateAfterChange, startOf } from "../../../../sim/targets/folder/dates.ts";
 import { fileOrderAround, timesOf } from "../../../../sim/targets/folder/file-order.ts";
@@ -44,9 +44,9 @@ test("a replay keeps its date until a file that it has read is newer", () => {
   expect(
     dateAfterChange(plan, { ...crash, certificates: [{ fromMs: at("01-01T00:00"), toMs: Infinity }] }),
   ).toBeUndefined();
-  expect(afterNewerFiles(plan, crash).commands?.wallMs).toBe(at("04-04T01:01"));
+  expect(commandsIn(afterNewerFiles(plan, crash)).wallMs).toBe(at("04-04T01:01"));
   touch("read", "05-05T01:00");
-  expect(afterNewerFiles(plan, crash, used).commands?.wallMs).toBe(at("05-05T01:01"));
+  expect(commandsIn(afterNewerFiles(plan, crash, used)).wallMs).toBe(at("05-05T01:01"));
   expect(afterNewerFiles(undated, crash, used)).toBe(undated);
 });
 

@@ -1,7 +1,9 @@
 /*
  * A doubt from the search to its replay, and the evidence of a disk error.
  */
+
 import { describe, expect, test } from "vitest";
+import { commandsIn } from "../../../../scenarios/targets/folder/search/plans.ts";
 import { printedBy } from "../../../kit/printed.ts";
 import { run } from "../../../kit/run-command.ts";
 import { temporaryFolder } from "../../../kit/temporary-folder.ts";
@@ -35,10 +37,10 @@ describe.skipIf(lack)(`a driver with a disk error${lack ? ` (${lack})` : ""}`, (
     const singleton_driver_a = `perl -e 'open F, ">>f"; exit(syswrite(F, "x" x 9000) != 9000)'`;
     const folder = folderWith({ first_a: ": >f", singleton_driver_a, eventually_a: "[ -e f ]" });
     const { verdict, finished } = await searched(`${folder}:except=kill+powerLoss+failedWrite`);
-    expect([verdict, finished.some(({ task }) => task.plan?.commands?.pointFaults[0]?.freeBlocks)]).toEqual([
-      "holds",
-      true,
-    ]);
+    expect([
+      verdict,
+      finished.some(({ task }) => commandsIn(task.plan ?? expect.unreachable()).pointFaults[0]?.freeBlocks),
+    ]).toEqual(["holds", true]);
   });
 
   test("gets a count, a remedy and a replay for its doubt", async () => {

@@ -177,7 +177,12 @@ test.for([
       ([member, atMs]) => ({ type: "life", event: "ended", member, atMs, byItself: true, detail: "" }) as const,
     ),
   ];
-  const losses = storyOf(history, { faults: [] }, []).filter(({ kind }) => kind === "event");
+  const target = {
+    kind: "folder",
+    folder: { target: "./a", hash: "0" },
+    commands: { starts: [], pointFaults: [] },
+  } as const;
+  const losses = storyOf(history, { faults: [], target }, []).filter(({ kind }) => kind === "event");
   expect(losses.map((it) => it.isEvidence)).toEqual([isEvidence]);
 });
 

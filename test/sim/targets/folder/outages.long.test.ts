@@ -3,6 +3,7 @@
  */
 
 import { describe, expect, test } from "vitest";
+import { commandsIn } from "../../../../scenarios/targets/folder/search/plans.ts";
 import { doubtsIn } from "../../../../scenarios/verdict/untested.ts";
 import { whyNotNative } from "../../linux/native.ts";
 import { client, counterFiles } from "./counter-service.ts";
@@ -20,10 +21,9 @@ describe.skipIf(lack)(`a search of services${lack ? ` (${lack})` : ""}`, () => {
     const worker = "sleep 7; ask begin; sleep 40; ask job || { sleep 30; ask job; } || : >/notes/dropped";
     const { finished } = await search(worker, "sleep 100; [ ! -e /notes/dropped ]", "kill+pause+longOutage");
     const failed = finished.filter(({ result }) => result.verdict === "violated");
-    expect(failed.map(({ task }) => task.plan?.commands?.pointFaults.map(({ by }) => by))).toContainEqual([
-      "lostReply",
-      "lostReply",
-    ]);
+    expect(
+      failed.map(({ task }) => commandsIn(task.plan ?? expect.unreachable()).pointFaults.map(({ by }) => by)),
+    ).toContainEqual(["lostReply", "lostReply"]);
   });
 
   test("does not blame a long outage for data that expires by itself", async () => {

@@ -25,7 +25,7 @@ type First = Omit<PointFault, "during" | "point">;
 async function runOf(change: (baseline: Plan) => Plan, files: Files) {
   const eventually_a = client("echo got $(</notes/log); exit 1");
   const guest = await guestOfTarget(folderWith({ ...counterFiles(), eventually_a, ...files }));
-  assert(guest?.folder !== undefined);
+  assert(guest?.kind === "folder");
   const [plan] = baselinesOf(keptFolder(guest.folder), 1);
   assert(plan !== undefined);
   return (await runOnGuests(subjectOf(guest).complete(change(plan)))).result;

@@ -8,6 +8,7 @@ import { expect, test } from "vitest";
 import { readTestFolder } from "../../../../reports/load/test-folder.ts";
 import { parseAnyPlan } from "../../../../scenarios/plan/any-plan.ts";
 import { isRepair } from "../../../../scenarios/plan/faults/faults.ts";
+import { serialisePlan } from "../../../../scenarios/plan/plan-format.ts";
 import { complaintsIn } from "../../../../scenarios/targets/folder/run/complaints.ts";
 import type { Point } from "../../../../scenarios/targets/folder/run/port.ts";
 import { differentFirst } from "../../../../scenarios/targets/folder/search/points.ts";
@@ -171,7 +172,7 @@ test.each(["a: x\nspared: x", "a: x\nb: x\nc: x\nspared: x"])(
     const plans = Array.from({ length: 40 }, (_, seed) =>
       roundsPlanOf(folder, { seed, random: new SimRandom(seed), world: profileWith() }),
     );
-    expect(plans.map((plan) => parseAnyPlan(JSON.stringify(plan))).filter(({ ok }) => !ok)).toEqual([]);
+    expect(plans.map((plan) => parseAnyPlan(serialisePlan(plan))).filter(({ ok }) => !ok)).toEqual([]);
     const faults = plans.flatMap((plan) => plan.faults.map(({ fault }) => fault)).filter((fault) => !isRepair(fault));
     expect(
       faults.filter((it) => ("target" in it && !/^[abc]$/.test(it.target)) || ("powerLoss" in it && it.powerLoss)),

@@ -33,7 +33,7 @@ export async function writtenPlanOf(
   changes: Partial<Plan> = {},
 ): Promise<Plan> {
   const guest = await guestOfTarget(target);
-  assert(guest?.folder);
+  assert(guest?.kind === "folder");
   const [baseline] = baselinesOf(keptFolder(guest.folder), 1);
   assert(baseline);
   const pointFaults = faults.map((it) => ({ ...it, during: "drivers" as const }));

@@ -22,7 +22,7 @@ import { folderWith } from "./scripts.ts";
 
 async function runOf(target: string, changes: Partial<Plan> = {}) {
   const [guest, [bare]] = [await guestOfTarget(target), baselinesOf(readTestFolder(target), 1)];
-  assert(guest?.folder && bare);
+  assert(guest?.kind === "folder" && bare);
   const [plan, folder] = [{ ...subjectOf(guest).complete(bare), ...changes }, keptFolder(guest.folder)];
   const remarks: string[] = [];
   const { result } = await runOnGuests(

@@ -1,7 +1,7 @@
 /*
  * The ruling on a suite that calls its database itself, from recorded requests and outputs.
  */
-import { readFileSync } from "node:fs";
+
 import { describe, expect, test } from "vitest";
 import { linesOfExcusedFailures } from "../../../../reports/explain/excused-text.ts";
 import { shown } from "../../../../reports/explain/screen.ts";
@@ -18,6 +18,7 @@ import { interruptions, lateExcuses } from "../../../../scenarios/targets/folder
 import { judgeSuite } from "../../../../scenarios/targets/folder/suite/judgement.ts";
 import { withoutRetries } from "../../../../scenarios/targets/folder/suite/retries.ts";
 import { sumExcusedFailures } from "../../../../scenarios/verdict/excused-failures.ts";
+import { planAt } from "../../../kit/plan-at.ts";
 
 /**
  * Each word is REQUEST=ANSWER. The answers "reset" and "timeout" end the connection. A path is a request of HTTP.
@@ -203,9 +204,7 @@ function failedIn(output: string) {
   return failedTestsOf({ name: "tests", ending, startedMs: 0, atMs: 1, lines: output.split("\n") }, "tests", 1);
 }
 
-const lostReply: Plan = JSON.parse(
-  readFileSync(new URL("../../linux/released/plans/6/suite-lost-reply.json", import.meta.url), "utf8"),
-);
+const lostReply = planAt(new URL("../../linux/released/plans/6/suite-lost-reply.json", import.meta.url));
 const kill = withCommands(lostReply, { pointFaults: [{ by: "kill", node: "db", during: "drivers", point: 1 }] });
 
 /** It has passed if its output is empty. */

@@ -1,12 +1,14 @@
 /*
  * The verdicts on small folders, each with one thing that a real test does.
  */
+
 import assert from "node:assert";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
 import { imageOf } from "../../../../scenarios/disk/tree-image.ts";
 import { pointFaultKinds } from "../../../../scenarios/plan/folder-plan.ts";
+import { commandsIn } from "../../../../scenarios/targets/folder/search/plans.ts";
 import { GuestFolder } from "../../../../sim/targets/folder/server.ts";
 import { subjectOf } from "../../../../sim/targets/subject-of.ts";
 import { whyNotNative } from "../../linux/native.ts";
@@ -322,7 +324,7 @@ describe.skipIf(lack)(`a folder${lack ? ` (${lack})` : ""}`, () => {
       eventually_a: `: *; set x; ${many}; ${check}`,
     };
     const { finished } = await search(files, only("kill", "failedSync", "recovery"));
-    const faults = finished.map(({ task }) => task.plan?.commands?.pointFaults.at(-1));
+    const faults = finished.map(({ task }) => commandsIn(task.plan ?? expect.unreachable()).pointFaults.at(-1));
     expect(faults.slice(0, 14).map((fault) => fault?.by)).toContain("failedSync");
     expect(faults.map((fault) => fault?.during[0]).join("")).toMatch(/^d{10,}(?:r{1,12}d+)?r{50,}$/);
   });

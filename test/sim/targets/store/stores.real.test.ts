@@ -1,14 +1,18 @@
 /*
  * A store file with a tiny Go server under `faultline sim`: verdicts, exact replay, and mistakes of the file.
  */
+
 import { cpSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
 import { at } from "../../../../scenarios/plan/faults/timeline.ts";
+import { buildsIn, storeIn } from "../../../../scenarios/plan/plan.ts";
+import { serialisePlan, toStored } from "../../../../scenarios/plan/plan-format.ts";
 import { defaultMode } from "../../../../sim/scopes/scope.ts";
 import { guestOfTarget } from "../../../../sim/targets/guest-targets.ts";
 import { guestScope } from "../../../../sim/targets/scope.ts";
 import { subjectOf } from "../../../../sim/targets/subject-of.ts";
+import { planAt } from "../../../kit/plan-at.ts";
 import { printedBy } from "../../../kit/printed.ts";
 import { run } from "../../../kit/run-command.ts";
 import { temporaryFolder } from "../../../kit/temporary-folder.ts";
@@ -33,7 +37,7 @@ describe.skipIf(noGo)(`with Go${noGo ? ` (${noGo})` : ""}`, { timeout: buildMsMa
     const [plan, moved] = [await planOn(file), await planOn(join(copy, "tiny.mjs"))];
     const [first, other] = [await guestScope.run(plan), await guestScope.run({ ...plan, seed: 2 })];
     const again = await guestScope.explain(moved);
-    expect([moved.builds, moved.store?.hash]).toEqual([plan.builds, plan.store?.hash]);
+    expect([buildsIn(moved), storeIn(moved)?.hash]).toEqual([buildsIn(plan), storeIn(plan)?.hash]);
     expect([again.digest, again.history.slice(1)]).toEqual([first.digest, first.history.slice(1)]);
     expect(other.digest).not.toBe(first.digest);
     expect(again.trace).toContainEqual(expect.objectContaining({ lane: "n1", text: "serving" }));
@@ -60,9 +64,7 @@ describe.skipIf(noGo)(`with Go${noGo ? ` (${noGo})` : ""}`, { timeout: buildMsMa
       "n1",
     ]);
     expect(stopped.stdout).toMatch(/goroutines of n1.*main\.main/s);
-    expect((await guestScope.run(JSON.parse(readFileSync(join(directory, "shrunk.json"), "utf8")))).verdict).toBe(
-      "violated",
-    );
+    expect((await guestScope.run(planAt(join(directory, "shrunk.json")))).verdict).toBe("violated");
   });
 
   test("a plan gives a varied setting its value, unless the target does, and it must not change a fact", async () => {
@@ -93,7 +95,7 @@ describe.skipIf(noGo)(`with Go${noGo ? ` (${noGo})` : ""}`, { timeout: buildMsMa
   test("the page of a leak shows its growth, and the stack and the creator of its goroutines", async () => {
     const out = temporaryFolder();
     const path = join(out, "plan.json");
-    writeFileSync(path, JSON.stringify({ ...(await planOn(`${file}:server=goroutine-leak`)), faults: [] }));
+    writeFileSync(path, serialisePlan({ ...(await planOn(`${file}:server=goroutine-leak`)), faults: [] }));
     const { stdout, stderr } = await faultline(["replay", path, "--no-shrink", "--out", out]);
     const page = /(\S+report\.html)/.exec(stdout + stderr)?.[1] ?? expect.unreachable(stderr);
     expect(readFileSync(page, "utf8")).toMatch(
@@ -106,12 +108,12 @@ describe.skipIf(noGo)(`with Go${noGo ? ` (${noGo})` : ""}`, { timeout: buildMsMa
     const [path, files] = [join(out, "plan.json"), join(out, "files")];
     const plan = await planOn(file);
     const replay = (...flags: string[]) => faultline(["replay", path, "--until-ms", "50", ...flags]);
-    writeFileSync(path, JSON.stringify({ ...plan, faults: [] }));
+    writeFileSync(path, serialisePlan({ ...plan, faults: [] }));
     expect(await replay("--build", "recorded", "--files", files)).toMatchObject({ code: 0 });
     expect(readFileSync(join(files, "n1/data/log"), "utf8")).toContain("k00 v2 ");
     expect((await replay("--files", files)).stderr).toContain("give a new one, or move it aside");
-    const builds = plan.builds?.map((build) => ({ ...build, hash: "0123456789abcdef" }));
-    writeFileSync(path, JSON.stringify({ ...plan, builds }));
+    const builds = buildsIn(plan).map((build) => ({ ...build, hash: "0123456789abcdef" }));
+    writeFileSync(path, JSON.stringify({ ...toStored(plan), builds }));
     expect(await replay()).toMatchObject({ code: 0, stderr: expect.stringContaining("with --build recorded") });
     expect(await replay("--build", "recorded")).toMatchObject({
       code: 2,
