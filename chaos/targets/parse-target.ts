@@ -3,7 +3,10 @@
  * server that a command starts, a store without etcd's API, an operator's nodes, or the endpoints of a running cluster.
  */
 
+import { unreachable } from "../../core/index.ts";
+import { presentTargetOf } from "../../reports/load/compile-store.ts";
 import { fileSystemKinds } from "../../scenarios/plan/hazards.ts";
+import { coreTarget, type PlannedTarget } from "../../scenarios/plan/plan.ts";
 import { memberFlag } from "../../scenarios/plan/plan-shape.ts";
 import { issueText } from "../../scenarios/shape.ts";
 import type { TestFolder } from "../../scenarios/targets/folder/folder.ts";
@@ -180,3 +183,18 @@ function withPrefix<Result>(prefix: string, body: () => Result): Result {
 const about = <Result>(kind: string, body: () => Result): Result => withPrefix(`--target ${kind}:`, body);
 const releaseAt = (binary: string) =>
   withPrefix("--release", () => findEtcd(binary, "give the path of an etcd binary"));
+
+/** The `--target` of a plan. A drill cannot run the builds of a simulated etcd, so it takes Faultline's members. */
+export function defaultTargetOf(target: PlannedTarget = coreTarget): string {
+  switch (target.kind) {
+    case "core":
+    case "etcd":
+      return "faultline";
+    case "store":
+      return presentTargetOf(target.store);
+    case "folder":
+      return target.folder.target;
+    default:
+      return unreachable(target);
+  }
+}

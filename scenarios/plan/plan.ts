@@ -3,6 +3,7 @@
  * Any part of a plan can be removed and the rest keeps its meaning, which makes shrinking possible.
  */
 
+import { assert } from "../../core/index.ts";
 import type {
   CompareOperation,
   DeleteRangeOperation,
@@ -302,6 +303,14 @@ export const traitsOfTarget = ({ kind }: Pick<PlannedTarget, "kind">): TargetTra
 /** The store file of a plan. Undefined for another kind of target. */
 export const storeIn = (plan: Plan | StepPlan): PlannedStore | undefined =>
   "target" in plan && plan.target.kind === "store" ? plan.target.store : undefined;
+
+/** The plan must be one of a folder. */
+export function folderIn({ target }: Pick<Plan, "target">): FolderTarget {
+  assert(target.kind === "folder", "only the plan of a folder has commands");
+  return target;
+}
+
+export const commandsIn = (plan: Pick<Plan, "target">): PlannedCommands => folderIn(plan).commands;
 
 /** Empty for a kind of target without builds. */
 export const buildsIn = ({ target }: Plan): readonly PlannedBuild[] => ("builds" in target ? target.builds : []);

@@ -6,7 +6,6 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { Option } from "commander";
-import { unreachable } from "../../../core/index.ts";
 import { shellWord } from "../../../core/text.ts";
 import { runCampaign } from "../../../reports/campaign/campaign.ts";
 import {
@@ -29,10 +28,10 @@ import { exitCodes, UsageError } from "../../../reports/host/exit-code.ts";
 import { replaceTextFile, requireWritableDirectory } from "../../../reports/host/output.ts";
 import { TimeLimit } from "../../../reports/host/time-limit.ts";
 import { compileNode } from "../../../reports/load/compile-node.ts";
-import { compileStore, presentTargetOf, storePathOf } from "../../../reports/load/compile-store.ts";
+import { compileStore, storePathOf } from "../../../reports/load/compile-store.ts";
 import { readTestFolder } from "../../../reports/load/test-folder.ts";
 import { isStepPlan } from "../../../scenarios/plan/any-plan.ts";
-import { coreTarget, type Plan, type PlannedTarget } from "../../../scenarios/plan/plan.ts";
+import type { Plan } from "../../../scenarios/plan/plan.ts";
 import { isTimeUp } from "../../../scenarios/run/time-up.ts";
 import { Interruption } from "../../cluster/process/interruption.ts";
 import {
@@ -47,7 +46,7 @@ import { findNamespaceEntry, isInside, runInside, whenOuterEnds } from "../../dr
 import { runTool } from "../../drill/machine/tools.ts";
 import { type DrillOptions, exitCodeOfDrillError, unlessCutOff } from "../../drill/record/drill-plans.ts";
 import { probeMachine, type Target } from "../../drill/target.ts";
-import { loadTarget, type TargetOptions } from "../../targets/parse-target.ts";
+import { defaultTargetOf, loadTarget, type TargetOptions } from "../../targets/parse-target.ts";
 import { chooseCampaign, type DrillCampaign, type DrillFlags, shrinkSDefault } from "./choose-campaign.ts";
 import { checkPlanOfProcedure, procedureOf } from "./procedure-arguments.ts";
 import { drilledWorld } from "./reduce.ts";
@@ -153,25 +152,10 @@ Examples:
   faultline drill steady --target 127.0.0.1:2379,127.0.0.1:22379
 `;
 
-/** A drill cannot run the builds of a simulated etcd, so their plan runs on Faultline's members. */
-function defaultTargetOf(target: PlannedTarget): string {
-  switch (target.kind) {
-    case "core":
-    case "etcd":
-      return "faultline";
-    case "store":
-      return presentTargetOf(target.store);
-    case "folder":
-      return target.folder.target;
-    default:
-      return unreachable(target);
-  }
-}
-
 async function drill(names: readonly string[], given: GivenFlags, argv: readonly string[]): Promise<number> {
   const plan = given.plan === undefined ? undefined : readPlan(given, given.plan, [...names, ...(given.from ?? [])]);
   if (plan !== undefined) checkPlanOfProcedure(plan, given);
-  const text = given.target ?? defaultTargetOf(plan?.target ?? coreTarget);
+  const text = given.target ?? defaultTargetOf(plan?.target);
   const storeFiles: string[] = [];
   const folder = namesFolder(text) ? readTestFolder(text) : undefined;
   if (folder?.sharesLocalhost)

@@ -3,9 +3,8 @@
  */
 
 import { type CrashState, crashClasses } from "../../../scenarios/plan/crash-state.ts";
-import type { Plan } from "../../../scenarios/plan/plan.ts";
+import { commandsIn, type Plan } from "../../../scenarios/plan/plan.ts";
 import type { FolderWorld, Point } from "../../../scenarios/targets/folder/run/port.ts";
-import { commandsIn } from "../../../scenarios/targets/folder/search/plans.ts";
 import type { ServedDisks } from "../../drill/disk/served-disks.ts";
 
 /** The states arrive from the disk's process, before it lets the call of the point pass. */

@@ -12,6 +12,7 @@ import type { FileCall } from "../../../scenarios/disk/call-faults.ts";
 import { unreported } from "../../../scenarios/history/operations.ts";
 import type { PlannedFault } from "../../../scenarios/plan/faults/faults.ts";
 import type { Destruction } from "../../../scenarios/plan/folder-plan.ts";
+import { commandsIn } from "../../../scenarios/plan/plan.ts";
 import { type ExitStatus, isSuccess } from "../../../scenarios/run/exit.ts";
 import { LineStreams } from "../../../scenarios/run/logs/line-streams.ts";
 import type { DrivenRun, Server } from "../../../scenarios/run/server.ts";
@@ -21,7 +22,6 @@ import { type TestFolder, testMachine } from "../../../scenarios/targets/folder/
 import { FolderRun } from "../../../scenarios/targets/folder/run/folder-run.ts";
 import type { Course } from "../../../scenarios/targets/folder/run/long-outages.ts";
 import type { CommandObserver, RunningCommand } from "../../../scenarios/targets/folder/run/port.ts";
-import { commandsIn } from "../../../scenarios/targets/folder/search/plans.ts";
 import type { Untested } from "../../../scenarios/verdict/untested.ts";
 import { ClusterError, RecurringError } from "../../cluster/cluster-error.ts";
 import type { Command } from "../../cluster/link/links.ts";

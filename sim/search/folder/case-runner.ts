@@ -5,10 +5,10 @@
 
 import { assert } from "../../../core/index.ts";
 import type { Violation } from "../../../scenarios/check/verdict.ts";
-import type { Plan } from "../../../scenarios/plan/plan.ts";
+import { commandsIn, type Plan } from "../../../scenarios/plan/plan.ts";
 import { comparesFiles } from "../../../scenarios/targets/folder/folder.ts";
 import { isCrash } from "../../../scenarios/targets/folder/point-fault-table.ts";
-import { commandsIn, withCommands } from "../../../scenarios/targets/folder/search/plans.ts";
+import { withCommands } from "../../../scenarios/targets/folder/search/plans.ts";
 import type { MachineState, Survey } from "../../../scenarios/targets/folder/search/points.ts";
 import { causeOf, findingsOf } from "../../../scenarios/verdict/signature/causes.ts";
 import { doubtsIn } from "../../../scenarios/verdict/untested.ts";

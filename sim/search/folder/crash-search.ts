@@ -9,7 +9,7 @@
  */
 
 import type { PointFault } from "../../../scenarios/plan/folder-plan.ts";
-import type { Plan } from "../../../scenarios/plan/plan.ts";
+import { commandsIn, type Plan } from "../../../scenarios/plan/plan.ts";
 import { assertionsCheck } from "../../../scenarios/run/assertions.ts";
 import { commandsOf } from "../../../scenarios/targets/folder/folder.ts";
 import { isCrash } from "../../../scenarios/targets/folder/point-fault-table.ts";
@@ -21,7 +21,7 @@ import {
   nextSliceOf,
   plainFaultsAt,
 } from "../../../scenarios/targets/folder/search/attempts.ts";
-import { commandsIn, withCommands } from "../../../scenarios/targets/folder/search/plans.ts";
+import { withCommands } from "../../../scenarios/targets/folder/search/plans.ts";
 import {
   courseOf,
   differentFirst,

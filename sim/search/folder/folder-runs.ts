@@ -4,7 +4,7 @@
 
 import { unknownResult } from "../../../scenarios/check/verdict.ts";
 import { crashStatesMax } from "../../../scenarios/disk/crash-states.ts";
-import type { Plan } from "../../../scenarios/plan/plan.ts";
+import { commandsIn, type Plan } from "../../../scenarios/plan/plan.ts";
 import { hasExceededBudget } from "../../../scenarios/run/budget/excess.ts";
 import { noChange } from "../../../scenarios/targets/folder/copy/old-or-new.ts";
 import { comparesFiles, type TestFolder } from "../../../scenarios/targets/folder/folder.ts";
@@ -16,7 +16,7 @@ import {
   type Tried,
 } from "../../../scenarios/targets/folder/search/baseline.ts";
 import { faultsAt } from "../../../scenarios/targets/folder/search/faults-at.ts";
-import { baselinesOf, commandsIn, withCommands } from "../../../scenarios/targets/folder/search/plans.ts";
+import { baselinesOf, withCommands } from "../../../scenarios/targets/folder/search/plans.ts";
 import {
   differentFirst,
   type Foresight,

@@ -2,9 +2,9 @@
  * Finds a test suite that cannot fail, as when a pipe or a clean-up has replaced its exit code.
  */
 
-import type { Plan } from "../../../scenarios/plan/plan.ts";
+import { commandsIn, type Plan } from "../../../scenarios/plan/plan.ts";
 import { victimsOf } from "../../../scenarios/targets/folder/folder.ts";
-import { commandsIn, withCommands } from "../../../scenarios/targets/folder/search/plans.ts";
+import { withCommands } from "../../../scenarios/targets/folder/search/plans.ts";
 import type { FinishedTask } from "../pool.ts";
 import { type FolderRuns, undecided } from "./folder-runs.ts";
 

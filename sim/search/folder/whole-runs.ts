@@ -2,10 +2,11 @@
  * The runs that follow a run without faults, and give the evidence that the faults at its points would lack.
  */
 
+import { commandsIn } from "../../../scenarios/plan/plan.ts";
 import { missedOnlookers } from "../../../scenarios/targets/folder/run/onlookers.ts";
 import { faultsAt } from "../../../scenarios/targets/folder/search/faults-at.ts";
 import { withOnlookersAt } from "../../../scenarios/targets/folder/search/orders.ts";
-import { commandsIn, withCommands } from "../../../scenarios/targets/folder/search/plans.ts";
+import { withCommands } from "../../../scenarios/targets/folder/search/plans.ts";
 import { differentFirst } from "../../../scenarios/targets/folder/search/points.ts";
 import { testedTooLittle } from "../../../scenarios/verdict/judgement.ts";
 import type { Untested } from "../../../scenarios/verdict/untested.ts";

@@ -3,10 +3,10 @@
  * need its baseline, so they cost no further run on the thread that has made it.
  */
 
-import type { Plan } from "../../../scenarios/plan/plan.ts";
+import { commandsIn, type Plan } from "../../../scenarios/plan/plan.ts";
 import type { RecordedRun } from "../../../scenarios/targets/folder/effect/outputs.ts";
 import { FolderRun } from "../../../scenarios/targets/folder/run/folder-run.ts";
-import { commandsIn, withCommands } from "../../../scenarios/targets/folder/search/plans.ts";
+import { withCommands } from "../../../scenarios/targets/folder/search/plans.ts";
 import type { GuestWorld } from "../../world/world.ts";
 import { keyOfControl } from "./controls.ts";
 

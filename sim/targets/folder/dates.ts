@@ -6,10 +6,10 @@
 import { statSync } from "node:fs";
 import { resolve } from "node:path";
 import { lastWallMs } from "../../../scenarios/plan/folder-plan.ts";
-import type { HashedFile, Plan } from "../../../scenarios/plan/plan.ts";
+import { commandsIn, type HashedFile, type Plan } from "../../../scenarios/plan/plan.ts";
 import type { CopySettings } from "../../../scenarios/targets/folder/copy/copy.ts";
 import type { TestFolder } from "../../../scenarios/targets/folder/folder.ts";
-import { commandsIn, withCommands } from "../../../scenarios/targets/folder/search/plans.ts";
+import { withCommands } from "../../../scenarios/targets/folder/search/plans.ts";
 import { unlessRefused } from "../../linux/files/host-files.ts";
 import { firstWallUs } from "../../machine/clock.ts";
 import { nearestEntriesOf, timeWithin } from "../store/certificates.ts";

@@ -9,10 +9,9 @@
 import { isDeepStrictEqual } from "node:util";
 import type { TreeImage } from "../../../scenarios/disk/tree-image.ts";
 import { largeBudgets, simulatedBudgets, termsOfFolder } from "../../../scenarios/plan/budget-limits.ts";
-import type { Plan } from "../../../scenarios/plan/plan.ts";
+import { commandsIn, type Plan } from "../../../scenarios/plan/plan.ts";
 import { Budgets } from "../../../scenarios/run/budget/budgets.ts";
 import { type Service, type TestFolder, testMachine } from "../../../scenarios/targets/folder/folder.ts";
-import { commandsIn } from "../../../scenarios/targets/folder/search/plans.ts";
 import { sharedTreesOf } from "../../../scenarios/targets/folder/shared-trees.ts";
 import { machineWithData } from "../../linux/alone.ts";
 import { usedAs } from "../../linux/files/host-files.ts";

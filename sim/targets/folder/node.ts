@@ -10,7 +10,7 @@ import { pageBytes } from "../../../scenarios/disk/pages.ts";
 import type { LossRandom, PowerLoss } from "../../../scenarios/disk/power-loss.ts";
 import { imageOf, pathsBelow } from "../../../scenarios/disk/tree-image.ts";
 import type { PointFault } from "../../../scenarios/plan/folder-plan.ts";
-import type { PlannedMember } from "../../../scenarios/plan/plan.ts";
+import { commandsIn, type PlannedMember } from "../../../scenarios/plan/plan.ts";
 import { type ExitStatus, isFault, isSuccess, statusText } from "../../../scenarios/run/exit.ts";
 import { killedBy } from "../../../scenarios/run/process-ends.ts";
 import { type Service, testMachine } from "../../../scenarios/targets/folder/folder.ts";
@@ -19,7 +19,6 @@ import { type LoggedRequest, Requests } from "../../../scenarios/targets/folder/
 import type { FolderRun } from "../../../scenarios/targets/folder/run/folder-run.ts";
 import type { CommandObserver, Conduct, RunningCommand, Step } from "../../../scenarios/targets/folder/run/port.ts";
 import { lossTexts, type MachineStep, survivorsText } from "../../../scenarios/targets/folder/run/story.ts";
-import { commandsIn } from "../../../scenarios/targets/folder/search/plans.ts";
 import type { Source } from "../../../scenarios/verdict/run-result.ts";
 import type { NativeCommand } from "../../linux/command.ts";
 import type { HostFiles } from "../../linux/files/host-files.ts";

@@ -4,9 +4,9 @@
 
 import { StringDecoder } from "node:string_decoder";
 import { CallFaults } from "../../../scenarios/disk/call-faults.ts";
+import { commandsIn } from "../../../scenarios/plan/plan.ts";
 import { type HistoryFile, historyName } from "../../../scenarios/targets/folder/history/lines.ts";
 import { stopFaultsScript } from "../../../scenarios/targets/folder/run/folder-run.ts";
-import { commandsIn } from "../../../scenarios/targets/folder/search/plans.ts";
 import { stopFaultsPath } from "../../../scenarios/targets/folder/variables.ts";
 import { DiskEntry, Volume } from "../../linux/files/disk-files.ts";
 import type { FileSystem } from "../../linux/files/file-system.ts";

@@ -14,6 +14,7 @@ import type { HistoryEvent } from "../../../scenarios/history/history.ts";
 import { unreported } from "../../../scenarios/history/operations.ts";
 import { type BudgetTerms, termsOfFolder } from "../../../scenarios/plan/budget-limits.ts";
 import type { Destruction, PointFault } from "../../../scenarios/plan/folder-plan.ts";
+import { commandsIn } from "../../../scenarios/plan/plan.ts";
 import type { AllowedErrors } from "../../../scenarios/run/excuses/allowed-errors.ts";
 import { atOnce, computed, launch, ready, type Work } from "../../../scenarios/run/work.ts";
 import { allowedErrorsOf } from "../../../scenarios/targets/folder/allowed-errors.ts";
@@ -32,7 +33,6 @@ import { projectCommandsPath } from "../../../scenarios/targets/folder/project.t
 import { FolderRun } from "../../../scenarios/targets/folder/run/folder-run.ts";
 import type { CommandObserver, Point, RunningCommand } from "../../../scenarios/targets/folder/run/port.ts";
 import { type MachineStep, storyOf } from "../../../scenarios/targets/folder/run/story.ts";
-import { commandsIn } from "../../../scenarios/targets/folder/search/plans.ts";
 import type { Inquiry, MachineState, Survey } from "../../../scenarios/targets/folder/search/points.ts";
 import { sharedTreesOf } from "../../../scenarios/targets/folder/shared-trees.ts";
 import type { RunResult, Source, StoryStep } from "../../../scenarios/verdict/run-result.ts";

@@ -4,10 +4,10 @@
 
 import { resolve } from "node:path";
 import { budgetNames } from "../../../scenarios/plan/budget-limits.ts";
-import type { Plan, PlannedFolder } from "../../../scenarios/plan/plan.ts";
+import { commandsIn, folderIn, type Plan, type PlannedFolder } from "../../../scenarios/plan/plan.ts";
 import type { TestFolder } from "../../../scenarios/targets/folder/folder.ts";
 import { FolderRun } from "../../../scenarios/targets/folder/run/folder-run.ts";
-import { commandsIn, folderIn, misfitOf, withCommands } from "../../../scenarios/targets/folder/search/plans.ts";
+import { misfitOf, withCommands } from "../../../scenarios/targets/folder/search/plans.ts";
 import type { MachineState } from "../../../scenarios/targets/folder/search/points.ts";
 import { roundsPlanOf, roundsScenarioOf } from "../../../scenarios/targets/folder/search/rounds.ts";
 import { excessText } from "../../../scenarios/targets/folder/suite/fitness.ts";

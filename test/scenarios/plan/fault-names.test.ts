@@ -9,7 +9,7 @@ import { readTestFolder } from "../../../reports/load/test-folder.ts";
 import { countedKindOf } from "../../../scenarios/plan/faults/counted-faults.ts";
 import { faultNameShape, nodesMenu } from "../../../scenarios/plan/faults/fault-names.ts";
 import { withMadeFault } from "../../../scenarios/plan/faults/interrupt-faults.ts";
-import type { Plan } from "../../../scenarios/plan/plan.ts";
+import { folderIn, type Plan } from "../../../scenarios/plan/plan.ts";
 import { checkPlan, serialisePlan } from "../../../scenarios/plan/plan-format.ts";
 import { profiles } from "../../../scenarios/plan/profile.ts";
 import { type FaultKind, faults, scenario } from "../../../scenarios/search/authoring/index.ts";
@@ -19,7 +19,6 @@ import { isMemberFault, type ProgramFault } from "../../../scenarios/targets/cli
 import { programMenu } from "../../../scenarios/targets/client/seeds/program-faults.ts";
 import { faultsOf, planOf } from "../../../scenarios/targets/client/seeds/seed-plans.ts";
 import { exceptedGapsOf, folderMenu, isExcepted } from "../../../scenarios/targets/folder/except.ts";
-import { folderIn } from "../../../scenarios/targets/folder/search/plans.ts";
 import { roundsPlanOf, roundsScenarioOf } from "../../../scenarios/targets/folder/search/rounds.ts";
 import { contractFields, exceptionsOf, storeMenu } from "../../../scenarios/targets/store/contract.ts";
 import type { StoreFacts } from "../../../scenarios/targets/store/facts.ts";

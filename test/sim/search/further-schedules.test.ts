@@ -5,8 +5,7 @@
 import { expect, test } from "vitest";
 import { lackingResult, unknownResult } from "../../../scenarios/check/verdict.ts";
 import { type AnyPlan, isGuestPlan } from "../../../scenarios/plan/any-plan.ts";
-import type { Plan } from "../../../scenarios/plan/plan.ts";
-import { commandsIn } from "../../../scenarios/targets/folder/search/plans.ts";
+import { commandsIn, type Plan } from "../../../scenarios/plan/plan.ts";
 import type { RunResult } from "../../../scenarios/verdict/run-result.ts";
 import { scopes } from "../../../sim/scopes/scopes.ts";
 import { furtherSchedulesMax, runKeptPlan } from "../../../sim/search/further-schedules.ts";

@@ -4,10 +4,9 @@
  */
 
 import type { PlannedCommands } from "../../../plan/folder-plan.ts";
-import type { Plan } from "../../../plan/plan.ts";
+import { commandsIn, type Plan } from "../../../plan/plan.ts";
 import type { Work } from "../../../run/work.ts";
 import type { Untested } from "../../../verdict/untested.ts";
-import { commandsIn } from "../search/plans.ts";
 import type { SavedFiles } from "./port.ts";
 
 /** What the checks need of their run. */

@@ -8,7 +8,7 @@ import { type CheckResult, unknownResult } from "../../../check/verdict.ts";
 import type { ProgramEvent } from "../../../history/history.ts";
 import { type Fault, faultTable, isRepair, type PlannedFault } from "../../../plan/faults/faults.ts";
 import type { Destruction, PlannedCommands, PointFault } from "../../../plan/folder-plan.ts";
-import type { Plan } from "../../../plan/plan.ts";
+import { commandsIn, folderIn, type Plan } from "../../../plan/plan.ts";
 import type { MadeFault } from "../../../run/excuses/evidence.ts";
 import { type Excused, sumExcused } from "../../../run/excuses/ledger.ts";
 import { isSuccess, statusText } from "../../../run/exit.ts";
@@ -34,7 +34,6 @@ import {
   victimsOf,
 } from "../folder.ts";
 import { Recording } from "../history/recording.ts";
-import { commandsIn, folderIn } from "../search/plans.ts";
 import { runCommand } from "./command.ts";
 import { CommandCheck, commandsCheck } from "./command-check.ts";
 import { errorBeforeNotices, excerptOf } from "./complaints.ts";

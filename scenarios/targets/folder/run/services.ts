@@ -3,13 +3,12 @@
  */
 
 import type { Fault } from "../../../plan/faults/faults.ts";
-import type { Plan } from "../../../plan/plan.ts";
+import { commandsIn, type Plan } from "../../../plan/plan.ts";
 import { isSuccess } from "../../../run/exit.ts";
 import type { MakeFault } from "../../../run/server.ts";
 import { sleep, type Work } from "../../../run/work.ts";
 import type { Untested } from "../../../verdict/untested.ts";
 import { type TestFolder, victimsOf } from "../folder.ts";
-import { commandsIn } from "../search/plans.ts";
 import { untestedOfSharing } from "../shared-trees.ts";
 import { FirstStart } from "./first-start.ts";
 import { halfOpenRemedyOf, patienceMsFor } from "./half-open.ts";

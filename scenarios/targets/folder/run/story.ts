@@ -8,9 +8,8 @@ import type { TreeImage } from "../../../disk/tree-image.ts";
 import type { HistoryEvent, ProgramEvent } from "../../../history/history.ts";
 import { faultText } from "../../../plan/faults/fault-text.ts";
 import { testMachine } from "../../../plan/folder-plan.ts";
-import type { Plan } from "../../../plan/plan.ts";
+import { commandsIn, type Plan } from "../../../plan/plan.ts";
 import type { StoryStep } from "../../../verdict/run-result.ts";
-import { commandsIn } from "../search/plans.ts";
 
 /** A change of a file, or a send. The history has none of them. */
 export interface MachineStep extends Pick<StoryStep, "changes"> {

@@ -3,7 +3,7 @@
  */
 
 import { destructions, type PlannedCommands } from "../../../plan/folder-plan.ts";
-import type { Plan } from "../../../plan/plan.ts";
+import { commandsIn, type Plan } from "../../../plan/plan.ts";
 import { assertionsCheck } from "../../../run/assertions.ts";
 import { hasExceededBudget } from "../../../run/budget/excess.ts";
 import { testedTooLittle } from "../../../verdict/judgement.ts";
@@ -13,7 +13,7 @@ import { isExcepted } from "../except.ts";
 import { finalChecksOf, hasOnlySuite, type TestFolder } from "../folder.ts";
 import { historyCheck } from "../history/history-check.ts";
 import { jobsIn, keepsEnding } from "../run/service-ends.ts";
-import { commandsIn, withCommands } from "./plans.ts";
+import { withCommands } from "./plans.ts";
 
 /** What a world returns for a plan. */
 export interface BaselineRun {

@@ -4,7 +4,7 @@
  */
 
 import { type CheckResult, resultOf, type Violation } from "../../../check/verdict.ts";
-import type { Plan } from "../../../plan/plan.ts";
+import { commandsIn, type Plan } from "../../../plan/plan.ts";
 import { assertionsCheck } from "../../../run/assertions.ts";
 import { type CheckedRun, verdictOfRun } from "../../../verdict/run-verdict.ts";
 import { doubtOf, type Untested } from "../../../verdict/untested.ts";
@@ -12,7 +12,7 @@ import { isDriver } from "../folder.ts";
 import { historyCheck } from "../history/history-check.ts";
 import type { Course } from "../run/long-outages.ts";
 import { shortOutageMs } from "../run/outages.ts";
-import { commandsIn, withCommands } from "./plans.ts";
+import { withCommands } from "./plans.ts";
 
 interface Control {
   readonly plan: Plan;

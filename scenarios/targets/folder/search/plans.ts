@@ -2,9 +2,8 @@
  * The plans of a folder without faults, and the shrinking of any of its plans.
  */
 
-import { assert } from "../../../../core/index.ts";
 import type { PlannedCommands } from "../../../plan/folder-plan.ts";
-import { type FolderTarget, type Plan, planFormat, planVersion } from "../../../plan/plan.ts";
+import { commandsIn, folderIn, type Plan, planFormat, planVersion } from "../../../plan/plan.ts";
 import { plainLink } from "../../../search/generate/generate-plan.ts";
 import type { Attempts, PlanList, SmallestPlan } from "../../../search/shrink/smallest-plan.ts";
 import { commandsOf, hostOfSuite, machinesOf, type TestFolder } from "../folder.ts";
@@ -47,14 +46,6 @@ export function baselinesOf(folder: TestFolder, seed: number): Plan[] {
     })),
   );
 }
-
-/** The plan must be one of a folder. */
-export function folderIn({ target }: Pick<Plan, "target">): FolderTarget {
-  assert(target.kind === "folder", "only the plan of a folder has commands");
-  return target;
-}
-
-export const commandsIn = (plan: Pick<Plan, "target">): PlannedCommands => folderIn(plan).commands;
 
 /** Replaces some parts of the plan's commands. */
 export const withCommands = <Kind extends Plan>(plan: Kind, changes: Partial<PlannedCommands>): Kind => ({

@@ -6,7 +6,7 @@ import { assert, type Random } from "../../../../core/index.ts";
 import { countedKindOf, kindsOfFault, type Possibilities } from "../../../plan/faults/counted-faults.ts";
 import { type Fault, faultNames, faultTable, isRepair } from "../../../plan/faults/faults.ts";
 import { allKinds, isKind, kindTable } from "../../../plan/faults/kinds.ts";
-import type { Plan } from "../../../plan/plan.ts";
+import { commandsIn, type Plan } from "../../../plan/plan.ts";
 import type { WorldProfile } from "../../../plan/profile.ts";
 import { oneOf, someOf } from "../../../random-values.ts";
 import { generatePlan } from "../../../search/generate/generate-plan.ts";
@@ -19,7 +19,7 @@ import { type Exclusion, hasDiskFaults, isExcepted } from "../except.ts";
 import { clientsOf, kindOf, machinesOf, type TestFolder, victimsOf } from "../folder.ts";
 import { pointFaultsWith } from "../point-fault-table.ts";
 import { withOwnGrace } from "../run/outages.ts";
-import { baselinesOf, commandsIn, folderScenario, withCommands } from "./plans.ts";
+import { baselinesOf, folderScenario, withCommands } from "./plans.ts";
 
 /** A run with rounds makes each start of a baseline this many times, except that of a singleton driver. */
 const repetitions = 4;

@@ -3,8 +3,8 @@
  * program raises or lowers.
  */
 
-import { type Plan, traitsOfTarget } from "../../../plan/plan.ts";
-import { commandsIn, withCommands } from "./plans.ts";
+import { commandsIn, type Plan, traitsOfTarget } from "../../../plan/plan.ts";
+import { withCommands } from "./plans.ts";
 
 /**
  * Returns the plans with the faults of the drivers so many steps later, and as many earlier. Undefined for the plan of

@@ -9,7 +9,7 @@
  */
 
 import type { PointFault, PointFaultKind } from "../../../plan/folder-plan.ts";
-import type { Plan } from "../../../plan/plan.ts";
+import { commandsIn, type Plan } from "../../../plan/plan.ts";
 import type { TestFolder } from "../folder.ts";
 import { isCrash } from "../point-fault-table.ts";
 import { delayMsOf, isLong, shortOutageMs } from "../run/outages.ts";
@@ -18,7 +18,7 @@ import { aimOf, isShortKill, plainGrade } from "./aims.ts";
 import { faultsAt, longOutagesMs } from "./faults-at.ts";
 import { firstKillsOf, firstLossesOf } from "./first-losses.ts";
 import { defaultTurns, type Place, placesOf } from "./places.ts";
-import { commandsIn, withCommands } from "./plans.ts";
+import { withCommands } from "./plans.ts";
 import type { KnownPoint, StepKind } from "./step-kinds.ts";
 
 /** A run without faults. */

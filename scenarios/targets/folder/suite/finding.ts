@@ -4,10 +4,9 @@
 
 import type { Violation } from "../../../check/verdict.ts";
 import { exactIdentityOf } from "../../../history/logs/identity.ts";
-import type { Plan } from "../../../plan/plan.ts";
+import { commandsIn, type Plan } from "../../../plan/plan.ts";
 import { isCrash } from "../point-fault-table.ts";
 import type { FailedTest, SuitePass } from "../run/suite-pass.ts";
-import { commandsIn } from "../search/plans.ts";
 import { firstErrorOf } from "./errors.ts";
 import { deviationIn, failsAlike, isRetried, outcomeText, twinOf } from "./evidence.ts";
 import { hasRestart } from "./retries.ts";

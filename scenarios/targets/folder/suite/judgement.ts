@@ -14,7 +14,7 @@
 import type { Violation } from "../../../check/verdict.ts";
 import { identityOf } from "../../../history/logs/identity.ts";
 import type { PlannedCommands } from "../../../plan/folder-plan.ts";
-import type { Plan } from "../../../plan/plan.ts";
+import { commandsIn, type Plan } from "../../../plan/plan.ts";
 import { type ExcusedFailure, sumExcusedFailures } from "../../../verdict/excused-failures.ts";
 import { doubtOf, type Untested } from "../../../verdict/untested.ts";
 import { allowedErrorsOf } from "../allowed-errors.ts";
@@ -22,7 +22,7 @@ import { hasAnswer, type LoggedRequest } from "../requests/requests.ts";
 import type { Course } from "../run/long-outages.ts";
 import { type FailedTest, repetitionDelayMs, type SuitePass } from "../run/suite-pass.ts";
 import { withoutFaults } from "../search/controls.ts";
-import { commandsIn, withCommands } from "../search/plans.ts";
+import { withCommands } from "../search/plans.ts";
 import {
   assertsWrongValue,
   doubtOfTest,

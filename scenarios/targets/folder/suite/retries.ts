@@ -9,10 +9,9 @@
  */
 
 import { faultTable } from "../../../plan/faults/faults.ts";
-import type { Plan } from "../../../plan/plan.ts";
+import { commandsIn, type Plan } from "../../../plan/plan.ts";
 import { isCrash } from "../point-fault-table.ts";
 import { hasAnswer, type LoggedRequest } from "../requests/requests.ts";
-import { commandsIn } from "../search/plans.ts";
 import { counterpartsOf, isBroken, isRetried, isSlow, kindOf, waitMsMin } from "./evidence.ts";
 
 type Requests = readonly LoggedRequest[];

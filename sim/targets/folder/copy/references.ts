@@ -4,10 +4,10 @@
  */
 
 import { budgetNames } from "../../../../scenarios/plan/budget-limits.ts";
-import type { Plan } from "../../../../scenarios/plan/plan.ts";
+import { commandsIn, folderIn, type Plan } from "../../../../scenarios/plan/plan.ts";
 import { comparesFiles, type TestFolder } from "../../../../scenarios/targets/folder/folder.ts";
 import { isCrash } from "../../../../scenarios/targets/folder/point-fault-table.ts";
-import { commandsIn, folderIn, withCommands } from "../../../../scenarios/targets/folder/search/plans.ts";
+import { withCommands } from "../../../../scenarios/targets/folder/search/plans.ts";
 import { hashOf } from "../../../go/compile/cache.ts";
 import { BuildError } from "../../../go/compile/go/build-error.ts";
 import { nsPerMs } from "../../../machine/timeline.ts";

@@ -4,10 +4,9 @@
 
 import { randomUUID } from "node:crypto";
 import { getEnvironmentData, setEnvironmentData } from "node:worker_threads";
-import type { Plan } from "../../../../scenarios/plan/plan.ts";
+import { commandsIn, type Plan } from "../../../../scenarios/plan/plan.ts";
 import type { CopySettings } from "../../../../scenarios/targets/folder/copy/copy.ts";
 import type { TestFolder } from "../../../../scenarios/targets/folder/folder.ts";
-import { commandsIn } from "../../../../scenarios/targets/folder/search/plans.ts";
 import { RealFiles } from "./real-files.ts";
 
 interface Search {

@@ -4,7 +4,7 @@
 
 import assert from "node:assert";
 import { describe, expect, test } from "vitest";
-import { commandsIn } from "../../../../scenarios/targets/folder/search/plans.ts";
+import { commandsIn } from "../../../../scenarios/plan/plan.ts";
 import { symptomsOf } from "../../../../scenarios/verdict/signature/causes.ts";
 import { guestOfTarget } from "../../../../sim/targets/guest-targets.ts";
 import { guestScope } from "../../../../sim/targets/scope.ts";

@@ -1,12 +1,14 @@
 /*
  * The dates of plans that run on the user's files.
  */
+
 import { utimesSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { readTestFolder } from "../../../../reports/load/test-folder.ts";
+import { commandsIn } from "../../../../scenarios/plan/plan.ts";
 import type { Container } from "../../../../scenarios/targets/folder/container.ts";
-import { baselinesOf, commandsIn, withCommands } from "../../../../scenarios/targets/folder/search/plans.ts";
+import { baselinesOf, withCommands } from "../../../../scenarios/targets/folder/search/plans.ts";
 import { containerRootOf } from "../../../../sim/linux/files/container-root.ts";
 import { afterNewerFiles, dateAfterChange, startOf } from "../../../../sim/targets/folder/dates.ts";
 import { fileOrderAround, timesOf } from "../../../../sim/targets/folder/file-order.ts";

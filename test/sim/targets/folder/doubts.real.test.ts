@@ -3,7 +3,7 @@
  */
 
 import { describe, expect, test } from "vitest";
-import { commandsIn } from "../../../../scenarios/targets/folder/search/plans.ts";
+import { commandsIn } from "../../../../scenarios/plan/plan.ts";
 import { printedBy } from "../../../kit/printed.ts";
 import { run } from "../../../kit/run-command.ts";
 import { temporaryFolder } from "../../../kit/temporary-folder.ts";

@@ -3,7 +3,7 @@
  */
 
 import { describe, expect, test } from "vitest";
-import { commandsIn } from "../../../../scenarios/targets/folder/search/plans.ts";
+import { commandsIn } from "../../../../scenarios/plan/plan.ts";
 import { doubtsIn } from "../../../../scenarios/verdict/untested.ts";
 import { whyNotNative } from "../../linux/native.ts";
 import { client, counterFiles } from "./counter-service.ts";

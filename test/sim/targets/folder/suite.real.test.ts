@@ -1,12 +1,14 @@
 /*
  * The verdicts on an ordinary test suite, in single runs, and the messages of `faultline test`.
  */
+
 import assert from "node:assert";
 import { appendFileSync, cpSync, readdirSync, utimesSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, onTestFinished, test } from "vitest";
 import type { PointFaultKind } from "../../../../scenarios/plan/folder-plan.ts";
-import { baselinesOf, folderIn, withCommands } from "../../../../scenarios/targets/folder/search/plans.ts";
+import { folderIn } from "../../../../scenarios/plan/plan.ts";
+import { baselinesOf, withCommands } from "../../../../scenarios/targets/folder/search/plans.ts";
 import { interruptions, lateExcuses } from "../../../../scenarios/targets/folder/suite/excuses.ts";
 import { doubtsIn } from "../../../../scenarios/verdict/untested.ts";
 import { writeFolder } from "../../../../sim/cli/generated/folder-search.ts";

@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { describe, expect, test } from "vitest";
 import { imageOf } from "../../../../scenarios/disk/tree-image.ts";
 import { pointFaultKinds } from "../../../../scenarios/plan/folder-plan.ts";
-import { commandsIn } from "../../../../scenarios/targets/folder/search/plans.ts";
+import { commandsIn } from "../../../../scenarios/plan/plan.ts";
 import { GuestFolder } from "../../../../sim/targets/folder/server.ts";
 import { subjectOf } from "../../../../sim/targets/subject-of.ts";
 import { whyNotNative } from "../../linux/native.ts";
