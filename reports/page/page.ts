@@ -8,6 +8,7 @@ import { expectationText, passes } from "../../scenarios/check/expected-violatio
 import { withObservedOnsets } from "../../scenarios/history/fault-impact.ts";
 import { ranCommands, ranOnNodes, simulatesOwnCore } from "../../scenarios/history/tested.ts";
 import { type AnyPlan, isGuestPlan } from "../../scenarios/plan/any-plan.ts";
+import { toStored } from "../../scenarios/plan/plan-format.ts";
 import { accountOfRun } from "../../scenarios/verdict/account.ts";
 import type { Trace } from "../../scenarios/verdict/run-result.ts";
 import { shownChecksOf } from "../explain/check-names.ts";
@@ -189,7 +190,13 @@ function replayButtons(run: PicturedRun, shrunk: PicturedRun | undefined, hasPic
     if (plan === undefined) return [];
     const isPictured = hasPicture && isFirst && (offered.events ?? 0) <= eventsReplayedAtOnceMax;
     return [
-      replayButton({ label, source: { plan }, digest: offered.digest, isPictured, ...modeOfChecks(offered.checks) }),
+      replayButton({
+        label,
+        source: { plan: toStored(plan) },
+        digest: offered.digest,
+        isPictured,
+        ...modeOfChecks(offered.checks),
+      }),
     ];
   };
   return shrunk === undefined

@@ -5,12 +5,14 @@
 
 import type { MemberSnapshot, TraceEvent } from "../history/trace.ts";
 import type { AnyPlan } from "../plan/any-plan.ts";
-import type { ScopeName } from "../plan/step-plan.ts";
+import type { StoredPlan } from "../plan/plan-format.ts";
+import type { ScopeName, StepPlan } from "../plan/step-plan.ts";
 import type { RunResult } from "./run-result.ts";
 
-/** A plan, or the seed from which a scope generates it. `scenario` must be built in. */
+/** A plan as its file has it, or the seed from which a scope generates it. `scenario` must be built in. */
 export type ReplaySource =
-  { readonly plan: AnyPlan } | { readonly scope: ScopeName; readonly scenario: string; readonly seed: number };
+  | { readonly plan: StoredPlan | StepPlan }
+  | { readonly scope: ScopeName; readonly scenario: string; readonly seed: number };
 
 /** Asks the simulator of a page for one run. */
 export interface ReplayOrder {

@@ -45,7 +45,7 @@ function run({ source, invariants = true, verify = false }: ReplayOrder): Simula
 
 /** @throws Error for a plan that `faultline replay` would refuse */
 function planOf(source: ReplaySource): AnyPlan {
-  const reading = parseAnyPlan(JSON.stringify(toStored("plan" in source ? source.plan : generate(source))));
+  const reading = parseAnyPlan(JSON.stringify("plan" in source ? source.plan : toStored(generate(source))));
   if (!reading.ok) throw new Error(reading.error);
   const issue = ownScopeOf(reading.plan).issueOf?.(reading.plan);
   if (issue !== undefined) throw new Error(issueText(issue));
@@ -53,7 +53,7 @@ function planOf(source: ReplaySource): AnyPlan {
 }
 
 /** The plan of a small scope is complete only after a run. */
-function generate(origin: Exclude<ReplaySource, { plan: AnyPlan }>): AnyPlan {
+function generate(origin: Exclude<ReplaySource, { plan: object }>): AnyPlan {
   const scope = scopes[origin.scope];
   return scope.isSmall ? scope.run(scope.generate(origin)).plan : clusterScope.generate(origin);
 }

@@ -8,7 +8,7 @@ import { compileScenario } from "../../../reports/load/compile.ts";
 import { loadScenarioFiles, planOfFile } from "../../../reports/load/load.ts";
 import cloggedLinks from "../../../scenarios/catalog/network/clogged-links.ts";
 import type { PlannedKvOperation } from "../../../scenarios/plan/plan.ts";
-import { checkPlan } from "../../../scenarios/plan/plan-format.ts";
+import { checkPlan, toStored } from "../../../scenarios/plan/plan-format.ts";
 import { scenarioOfValue } from "../../../scenarios/search/authoring/define-scenario.ts";
 import { at, workload } from "../../../scenarios/search/authoring/index.ts";
 import { planOf } from "../../../sim/scopes/cluster/runner.ts";
@@ -50,8 +50,8 @@ test("a scenario and its imports know their own places, also as CommonJS", async
 
 test("a scenario has the same plans as a file and as a built-in scenario", async () => {
   const compiled = await compileScenario(join(root, "scenarios/catalog/network/clogged-links.ts"));
-  expect(JSON.stringify({ ...planOfFile(compiled, 3, planOf), isWritten: undefined })).toBe(
-    JSON.stringify(planOf(cloggedLinks, 3)),
+  expect(JSON.stringify({ ...toStored(planOfFile(compiled, 3, planOf)), isWritten: undefined })).toBe(
+    JSON.stringify(toStored(planOf(cloggedLinks, 3))),
   );
 });
 

@@ -2,8 +2,10 @@
  * Replays the runs that a page offers, and the plans that the reader makes of them. The simulator of the page runs them,
  * and its digest shows whether a run is the same as in Node.
  */
+
 import { messageOf } from "../../../../core/text.ts";
 import type { AnyPlan } from "../../../../scenarios/plan/any-plan.ts";
+import { toStored } from "../../../../scenarios/plan/plan-format.ts";
 import type { OfferedRun, ReplayedRun } from "../../../../scenarios/verdict/replay-messages.ts";
 import { firstViolationOf } from "../../../explain/explanation.ts";
 import { shownHistoryOf } from "../../../explain/history/shown-history.ts";
@@ -78,7 +80,9 @@ class Replay {
     if (offer === undefined) return;
     this.#report("running", "Running …");
     try {
-      const run = await this.#simulator.run(plan === undefined ? offer : { ...offer, source: { plan } });
+      const run = await this.#simulator.run(
+        plan === undefined ? offer : { ...offer, source: { plan: toStored(plan) } },
+      );
       this.#plans = [...earlier, run.result.plan];
       this.#show(run, offer, isStart);
     } catch (error) {
