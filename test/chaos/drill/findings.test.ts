@@ -141,7 +141,7 @@ describe("reduction", () => {
 });
 
 test.each(searchScenarios)("the search scenario $name generates a valid plan that depends on the seed", (scenario) => {
-  const [text = "", other] = [1, 2].map((seed) => JSON.stringify({ ...generateDrill(scenario, seed), seed: 0 }));
+  const [text = "", other] = [1, 2].map((seed) => serialisePlan({ ...generateDrill(scenario, seed), seed: 0 }));
   expect(text).not.toBe(other);
   const reading = parsePlan(text);
   expect(reading.ok ? serialisePlan({ ...reading.plan, clients: [] }) : reading.error).toContain("awaitsRestarts");

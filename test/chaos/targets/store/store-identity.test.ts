@@ -52,7 +52,7 @@ test("a plan finds its store file after the project has moved, from any working 
   };
   const readFrom = (folder: string) => {
     process.chdir(join(root, folder));
-    return readPlanFile(join(root, "new/known/a")).plan;
+    return toStored(readPlanFile(join(root, "new/known/a")).plan);
   };
   process.chdir(join(root, "old"));
   write("old", plannedTargetOf(`${join(root, "old/stores/kv.ts")}:mode=a`));
