@@ -17,13 +17,13 @@ import {
 import { type CheckResult, testedNamesOf, type VerdictWord, worstVerdict } from "../check/verdict.ts";
 import { type Account, accountOf, type Extent } from "./account.ts";
 import { missedFaultsOf, type NamedScenarios } from "./missed-faults.ts";
-import type { RunResult } from "./run-result.ts";
+import type { RunSummary } from "./run-result.ts";
 import { operationKind, tallyOfRun } from "./run-tally.ts";
 import { sumCounts, sumTallies, type Tally } from "./tally.ts";
 import { doubtOf, doubtsIn, doubtText, isCutOff, sumUntested, type Untested } from "./untested.ts";
 
 export type JudgedRun = Pick<
-  RunResult,
+  RunSummary,
   | "scenario"
   | "seed"
   | "world"

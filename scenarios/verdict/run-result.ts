@@ -79,20 +79,12 @@ export interface RunResult<Kind = Plan> {
   readonly tooBusy?: string;
   /** The random plan of a built-in scenario has tested too little of the core. A run of any scenario can stand in for it. */
   readonly isSample?: true;
-  /** A search ran the plan again, because the machine was too busy for this run. */
-  readonly wasRepeated?: true;
   /** Only in the summary of a search's run: its findings. */
   readonly causes?: readonly RunCause[];
-  /** In the result of a shard: the directory of a drill, whose name its scenario and seed do not determine. */
-  readonly directoryName?: string;
   /** The situations that a drill, or a run of a simulated etcd, met. */
   readonly situations?: SituationCounts;
   /** Only in a summary, or beside a history that was left out. */
   readonly faultCounts?: FaultCounts;
-  /** Only in the summary of a drill. */
-  readonly latency?: Latency;
-  /** Only in the summary of a drill: a part of `untested`, in the form that earlier releases wrote. */
-  readonly skipped?: readonly Skipped[];
   /** Longest time without an acknowledged write; drills only. */
   readonly unavailableMs?: number;
   /** One for each fault that a drill has made under its own load. */
@@ -253,4 +245,14 @@ export interface Trace {
 }
 
 /** Contents of `verdict.json` in a run directory. */
-export type RunSummary = Omit<RunResult, "plan" | "history"> & { readonly tool: string };
+export interface RunSummary extends Omit<RunResult, "plan" | "history"> {
+  readonly tool: string;
+  /** Only for a drill. */
+  readonly latency?: Latency;
+  /** Only for a drill: a part of `untested`, in the form that earlier releases wrote. */
+  readonly skipped?: readonly Skipped[];
+  /** In the result of a shard: the directory of a drill, whose name its scenario and seed do not determine. */
+  readonly directoryName?: string;
+  /** A search ran the plan again, because the machine was too busy for this run. */
+  readonly wasRepeated?: true;
+}

@@ -5,10 +5,10 @@
 
 import { asViolated, isExpected } from "../check/expected-violation.ts";
 import type { CheckResult, Violation } from "../check/verdict.ts";
-import type { RunResult, StoryStep } from "./run-result.ts";
+import type { RunSummary, StoryStep } from "./run-result.ts";
 import { type Skipped, type Untested, untestedChecks } from "./untested.ts";
 
-export function upgradedRun<Run extends Pick<RunResult, "checks" | "story" | "lastStep" | "untested" | "skipped">>(
+export function upgradedRun<Run extends Pick<RunSummary, "checks" | "story" | "lastStep" | "untested" | "skipped">>(
   run: Run,
 ): Run {
   const { story, lastStep, untested, skipped = [] } = run;
