@@ -27,7 +27,6 @@ import { newCommand, repeated, runVerb } from "../../../reports/host/command.ts"
 import { exitCodes, UsageError } from "../../../reports/host/exit-code.ts";
 import { replaceTextFile, requireWritableDirectory } from "../../../reports/host/output.ts";
 import { TimeLimit } from "../../../reports/host/time-limit.ts";
-import { compileNode } from "../../../reports/load/compile-node.ts";
 import { compileStore, storePathOf } from "../../../reports/load/compile-store.ts";
 import { readTestFolder } from "../../../reports/load/test-folder.ts";
 import { isStepPlan } from "../../../scenarios/plan/any-plan.ts";
@@ -167,7 +166,7 @@ async function drill(names: readonly string[], given: GivenFlags, argv: readonly
   if (folder?.isSuite || folder?.project)
     throw new UsageError(`${text} has a test suite, whose requests only the simulator sees: use faultline sim`);
   const target = await loadTarget(text, { ...given, folder }, async (name) => {
-    const compiled = { ...(await compileStore(storePathOf(name))), compileNode };
+    const compiled = await compileStore(storePathOf(name));
     storeFiles.push(...compiled.files);
     return compiled;
   });

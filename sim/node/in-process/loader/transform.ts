@@ -12,6 +12,7 @@ export interface TransformOrder {
   readonly loader: "js" | "jsx" | "ts" | "tsx";
   readonly format?: "esm" | "cjs";
   readonly keepNames?: boolean;
+  readonly banner?: string;
   readonly tsconfigRaw?: string;
   readonly define?: Readonly<Record<string, string>>;
 }
