@@ -61,7 +61,7 @@ interface Reached {
   readonly event: FaultEvent;
 }
 
-/** The simulator of the core records positions only for interrupts that miss, but makes each fault at its planned time. */
+/** A stored run of the core may have positions only for interrupts that miss. It has made each fault at its planned time. */
 function withEvents(faults: readonly PlannedFault[], events: readonly FaultEvent[]): Reached[] {
   const hasPositions = events.some(({ fault, planned }) => planned !== undefined && fault !== "interrupt");
   const open = new Set(hasPositions ? [] : events);

@@ -27,7 +27,7 @@ import { programMenu } from "../../scenarios/targets/client/seeds/program-faults
 import { folderMenu } from "../../scenarios/targets/folder/except.ts";
 import { storeMenu } from "../../scenarios/targets/store/contract.ts";
 import { storeFaults } from "../../scenarios/targets/store/search/store-scenario.ts";
-import { unsimulatedFaults } from "../scopes/cluster/faults.ts";
+import { whyUnsimulated } from "../scopes/cluster/machines.ts";
 import { etcdProfile } from "../world/profile.ts";
 
 /** One line of a list. */
@@ -130,7 +130,7 @@ export function serversOf(name: FaultName): { readonly simulated: string[]; read
   // A drill moves the clock of a store with libfaketime.
   const isDrilledOnStores = drilled === "any" || drilled === "store" || name === "clockJump";
   return {
-    simulated: listOf(!Object.hasOwn(unsimulatedFaults, name), onGuests, ofStores && (onGuests || drilled === "store")),
+    simulated: listOf(!whyUnsimulated(name), onGuests, ofStores && (onGuests || drilled === "store")),
     drilled: listOf(["any", "own"].includes(drilled), ["any", "etcd"].includes(drilled), ofStores && isDrilledOnStores),
   };
 }

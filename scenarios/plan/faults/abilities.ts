@@ -124,6 +124,11 @@ export type Ability = keyof typeof rows;
 export const abilities: { readonly [Name in Ability]: AbilityRow } = rows;
 export const abilityNames = Object.keys(rows) as readonly Ability[];
 
+/** The abilities whose rows name these simulated worlds. */
+export type AbilityWith<Worlds extends SimulatedWorlds> = {
+  [Name in Ability]: (typeof rows)[Name]["sim"] extends Worlds ? Name : never;
+}[Ability];
+
 /** The abilities of one simulated world. */
 export const simulatedAbilities = (world: "core" | "programs"): Ability[] =>
   abilityNames.filter((name) => rows[name].sim === "all" || rows[name].sim === world);

@@ -86,6 +86,11 @@ export class Faults {
     this.#run.endedPhases += 1;
   };
 
+  /** For a world that counts the moments of interrupts itself. */
+  get interrupts(): Interrupts {
+    return this.#run.interrupts;
+  }
+
   /** Reports a moment that the world sees without `Machines.watch`. */
   notice(moment: CriticalMoment, occasion: Occasion): void {
     const { interrupts } = this.#run;

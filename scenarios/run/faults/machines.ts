@@ -1,6 +1,6 @@
 /*
- * What the table of faults asks of a world with real programs: the simulator of Go servers, or a drill. A method changes
- * the machines. It chooses no target and records nothing.
+ * What the makers of faults ask of a world: the simulator of the core or of programs, or a drill. A method changes the
+ * machines. It chooses no target and records nothing.
  */
 
 import type { Random } from "../../../core/index.ts";
@@ -45,7 +45,7 @@ export interface Machines extends Roster {
   kill(names: readonly string[]): Work;
   /** Whether a power loss still finds the unsynced data of a process that has ended. */
   readonly keepsUnsyncedData: boolean;
-  /** Kills those that run. Returns the loss of each, as a phrase. */
+  /** Kills those that run. Returns the loss of each as a phrase, or none if the losses come later. */
   losePower(names: readonly string[]): Work<readonly string[]>;
   /**
    * Sends SIGTERM to a member that is not down. Returns undefined if it had to be killed after that time.
@@ -124,6 +124,8 @@ export interface FaultCycle {
 export interface Operator {
   /** False: membership changes wait only for each other, because one may need a repair that follows it in the plan. */
   readonly delaysFaults: boolean;
+  /** A change does not even wait for earlier changes. Only a world that waits for no fault can have this. */
+  readonly overlapsChanges?: true;
   change(change: MemberChange, leader: string | undefined): Work<FaultResult>;
   /** Starts a new member again that has tried to join too early. Returns false if that has happened too often. */
   repeatJoin(name: string): boolean;

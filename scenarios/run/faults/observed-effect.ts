@@ -6,7 +6,7 @@ import { unreachable } from "../../../core/index.ts";
 import type { DiskUse } from "../../disk/disk-use.ts";
 import type { CallEvent, FaultEvent, HistoryEvent, ReturnEvent } from "../../history/history.ts";
 import { answerWrote } from "../../history/operations.ts";
-import { type Fault, type FaultName, faultNames, faultsWith, faultTable } from "../../plan/faults/faults.ts";
+import { type Fault, type FaultName, faultsWith, faultTable } from "../../plan/faults/faults.ts";
 
 /** What a world has seen of the members up to some moment. */
 export interface Signs {
@@ -80,21 +80,18 @@ export function faultsWithoutEffect(made: readonly MadeFault[], run: ObservedRun
   return lacks;
 }
 
-const linkFaults: readonly string[] = faultNames.filter((name) => faultTable[name].repair === "healNetwork");
-
 /**
- * For a world without signs: withdraws the faults of links if there is only one member, and the pauses that end in the
- * millisecond in which they begin. The world appends these events to the history.
+ * For a world without signs: withdraws the pauses that end in the millisecond in which they begin. The world appends these
+ * events to the history.
  */
-export function withdrawalsOfVoidFaults(history: readonly HistoryEvent[], members: number): FaultEvent[] {
+export function withdrawalsOfVoidFaults(history: readonly HistoryEvent[]): FaultEvent[] {
   const made = history.filter((event) => event.type === "fault").filter(({ result }) => result === "done");
   const endMs = history.findLast((event) => event.type !== "meta")?.atMs ?? 0;
   return made.flatMap(({ fault, atMs, members: hit = [] }, position): FaultEvent[] => {
     const resumes = (later: FaultEvent): boolean =>
       later.atMs === atMs && later.fault === "resume" && hit.every((member) => later.members?.includes(member));
-    const isInstant = fault === "pause" && made.slice(position + 1).some(resumes);
-    if (!isInstant && (members > 1 || !linkFaults.includes(fault))) return [];
-    const detail = isInstant ? "it ended as soon as it began" : "a sole member has no links";
+    if (fault !== "pause" || !made.slice(position + 1).some(resumes)) return [];
+    const detail = "it ended as soon as it began";
     return [{ type: "fault", atMs: endMs, fault, members: hit, result: "skipped", detail, withdraws: { fault, atMs } }];
   });
 }

@@ -4,7 +4,6 @@
  */
 
 import type { FaultEvent } from "../../history/history.ts";
-import { separatesNone } from "../../plan/faults/counted-faults.ts";
 import { isRole } from "../../plan/faults/fault-fields.ts";
 import { type Fault, faultTable, isRepair, type PlannedFault } from "../../plan/faults/faults.ts";
 import type { FaultSources } from "../../verdict/run-tally.ts";
@@ -17,15 +16,13 @@ export interface WrittenRun {
   readonly plannedOf: (fault: Fault) => PlannedFault | undefined;
   /** The faults of the run so far, in order. */
   readonly earlier: FaultSources;
-  /** Only for a world that records a partition with one side as done. */
-  readonly nodes?: readonly string[];
 }
 
 const withheld = "the fault that it repairs was skipped";
 
 /** Returns why the repair is left out, or undefined if it is to be made. */
 export function whyNoRepair(repair: Fault, run: WrittenRun): string | undefined {
-  const { faults, plannedOf, earlier, nodes = [] } = run;
+  const { faults, plannedOf, earlier } = run;
   const planned = isRepair(repair) ? plannedOf(repair) : undefined;
   if (planned === undefined) return undefined;
   const owners = ownersOf(faults);
@@ -33,8 +30,8 @@ export function whyNoRepair(repair: Fault, run: WrittenRun): string | undefined 
   if (owner === undefined) return undefined;
   const results = [...earlier].flatMap(([{ result }, fault]) => (plannedOf(fault) === owner ? result : []));
   const wasSkipped = results.length > 0 && !results.includes("done");
-  if (wasSkipped && planned.pair !== undefined) return withheld;
-  if (!wasSkipped && !separatesNone(owner.fault, nodes)) return undefined;
+  if (!wasSkipped) return undefined;
+  if (planned.pair !== undefined) return withheld;
   const ownEndMs = new Map([...owners].map(([{ atMs }, fault]) => [fault, atMs]));
   // The plan does not say which of the random faults a random repair belongs to. A written fault may share its repair.
   const endsLater = (other: PlannedFault): boolean =>
@@ -74,10 +71,10 @@ function ownersOf(faults: readonly PlannedFault[]): Map<PlannedFault, PlannedFau
 }
 
 /** The planned faults that are active now, and that the repair would end. */
-function faultsEndedBy(repair: Fault, { plannedOf, earlier, nodes = [] }: WrittenRun): PlannedFault[] {
+function faultsEndedBy(repair: Fault, { plannedOf, earlier }: WrittenRun): PlannedFault[] {
   let active: (Pick<FaultEvent, "members"> & { readonly planned: PlannedFault })[] = [];
   for (const [{ fault: name, members, result }, fault] of earlier) {
-    if (result !== "done" || separatesNone(fault, nodes)) continue;
+    if (result !== "done") continue;
     const planned = plannedOf(fault);
     if (name === "healAll" || (name === repair.fault && name === "healNetwork")) active = [];
     else if (name === repair.fault) active = active.filter((it) => it.members.some((node) => !members.includes(node)));

@@ -83,31 +83,12 @@ export class SimNetwork {
     if (from !== to) this.#cut[from * this.#size + to] = 1;
   }
 
-  /** Cuts the member off from all others, in both directions. */
-  isolate(member: number): void {
-    for (let other = 0; other < this.#size; other++) {
-      this.cutOneWay(member, other);
-      this.cutOneWay(other, member);
-    }
-  }
-
   /** Clogs all links from and to the member. */
   clog(member: number): void {
     for (let other = 0; other < this.#size; other++) {
       if (other === member) continue;
       this.#held[member * this.#size + other] ??= [];
       this.#held[other * this.#size + member] ??= [];
-    }
-  }
-
-  /** Cuts the links between members of different groups. A member in no group is isolated. */
-  partition(groups: readonly (readonly number[])[]): void {
-    const groupOf = new Array<number>(this.#size).fill(-1);
-    for (const [number, group] of groups.entries()) for (const member of group) groupOf[member] = number;
-    for (let from = 0; from < this.#size; from++) {
-      for (let to = 0; to < this.#size; to++) {
-        if (groupOf[from] === -1 || groupOf[from] !== groupOf[to]) this.cutOneWay(from, to);
-      }
     }
   }
 
@@ -123,13 +104,6 @@ export class SimNetwork {
         this.#release(from * this.#size + to);
       }
     }
-    this.#parameters = this.#plannedParameters;
-  }
-
-  /** Heals all links and restores the planned link parameters. */
-  heal(): void {
-    this.#cut.fill(0);
-    for (let link = 0; link < this.#held.length; link++) this.#release(link);
     this.#parameters = this.#plannedParameters;
   }
 

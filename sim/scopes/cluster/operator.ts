@@ -1,10 +1,13 @@
 /*
- * Carries out the requests of the operator sessions in the simulated cluster, records what came of each change, and starts
- * the machine of a member that was added. It also reports to each member which other members it is connected to.
+ * Carries out the requests of the operator sessions in the simulated cluster, and starts the machine of a member that was
+ * added. It also reports to each member which other members it is connected to.
  */
 
 import { type Reply, requestIdOf } from "../../../core/index.ts";
+import type { HistoryEvent } from "../../../scenarios/history/history.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
+import { type FaultResult, faultEventOf, skipped } from "../../../scenarios/run/faults/fault-effect.ts";
+import type { Operator as FaultOperator } from "../../../scenarios/run/faults/machines.ts";
 import { AlarmDisarmer, type AlarmOutput } from "../../../scenarios/run/session/alarm-disarmer.ts";
 import {
   joiningOf,
@@ -12,9 +15,12 @@ import {
   namesOf,
   type OperatorOutput,
   OperatorSession,
+  objectionTo,
 } from "../../../scenarios/run/session/operator.ts";
 import type { Recorder } from "../../../scenarios/run/session/recorder.ts";
+import { computed, type Work, waitFor } from "../../../scenarios/run/work.ts";
 import type { MemberHost } from "./machine/member-host.ts";
+import { changeRelease, enableDowngrade } from "./machine/release-changes.ts";
 import type { SimNetwork } from "./network.ts";
 
 interface OperatorWorld {
@@ -37,11 +43,25 @@ interface PendingCall {
 /** Longer than a session needs to confirm an addition in a healed cluster. */
 const unconfirmedMsMax = 5_000;
 
-export class Operator {
+const askedFor = "asked for";
+
+/** Whether the event is only the request of an operator. If that has a result, a later event records it. */
+export const isRequest = (event: HistoryEvent): boolean => event.type === "fault" && event.detail === askedFor;
+
+/** A change of the members that is in progress. */
+interface Change {
+  readonly change: MemberChange;
+  readonly session: OperatorSession;
+  readonly done: (result: FaultResult) => void;
+}
+
+export class Operator implements FaultOperator {
+  readonly delaysFaults = false;
+  readonly overlapsChanges = true;
   readonly #world: OperatorWorld;
   readonly #alarms: AlarmDisarmer;
   /** Bounded by the faults of the plan. */
-  #changes: { readonly change: MemberChange; readonly session: OperatorSession }[] = [];
+  #changes: Change[] = [];
   /** At most one of each session. */
   #calls: PendingCall[] = [];
   /** Members whose removal was requested: it may have taken effect although no answer came. */
@@ -56,12 +76,35 @@ export class Operator {
     this.#alarms = new AlarmDisarmer({ members: world.hosts.length, canAnswer: this.#canAnswer });
   }
 
-  begin(change: MemberChange): void {
-    const { hosts } = this.#world;
+  *change(change: MemberChange): Work<FaultResult> {
+    const { hosts, recorder } = this.#world;
+    const objection = objectionTo(change, (name) => (this.#hostsOf([name])[0]?.hasJoined ? "now" : "later"));
+    if (objection !== undefined) return skipped(`it ${objection.text}`, [objection.member]);
     const members = hosts.map(({ name, memberId }) => ({ name, memberId, peerUrl: `http://${name}:2380` }));
     const session = new OperatorSession({ change, members, canAnswer: this.#canAnswer });
-    this.#changes.push({ change, session });
-    this.#wakeChange({ change, session });
+    // The checks must know of the change before it disturbs the cluster.
+    recorder.record(
+      faultEventOf(change.fault, { members: namesOf(change), detail: askedFor }, Math.floor(this.#nowMs())),
+    );
+    return yield* waitFor((done) => {
+      this.#changes.push({ change, session, done });
+      this.#wakeChange({ change, session, done });
+    });
+  }
+
+  /** A new member waits until it is added, so no join fails. */
+  repeatJoin = (): boolean => false;
+  defragment = (name: string) => this.#operate(name, (host) => void host.disk.backend.defragment());
+  enableDowngrade = (leader: string, version: string) =>
+    this.#operate(leader, (host) => enableDowngrade(host, version));
+  changeRelease = (name: string, version: string) => this.#operate(name, (host) => changeRelease(host, version));
+
+  /** @param step returns the reason if it was skipped */
+  #operate(name: string, step: (host: MemberHost) => string | undefined): Work<FaultResult> {
+    return computed(() => {
+      const [reason] = this.#hostsOf([name]).map(step);
+      return reason === undefined ? { members: [name], detail: "" } : skipped(reason, [name]);
+    });
   }
 
   /** Disarms NOSPACE alarms for some seconds. */
@@ -114,9 +157,10 @@ export class Operator {
     }
   }
 
-  #wakeChange({ change, session }: { readonly change: MemberChange; readonly session: OperatorSession }): void {
+  #wakeChange(entry: Change): void {
+    const { change, session } = entry;
     for (const output of session.wake(this.#nowMs())) {
-      if (output.type === "finished") this.#finish(change, session, output);
+      if (output.type === "finished") this.#finish(entry, output);
       else {
         if (output.type === "call" && output.request.type !== "memberList") {
           for (const host of this.#hostsOf(change.remove)) this.#askedToRemove.add(host);
@@ -151,20 +195,9 @@ export class Operator {
     host.request(host.lastRequestId, output.request);
   }
 
-  #finish(
-    change: MemberChange,
-    session: OperatorSession,
-    { detail, problem }: Extract<OperatorOutput, { type: "finished" }>,
-  ): void {
+  #finish({ change, session, done }: Change, { detail, problem }: Extract<OperatorOutput, { type: "finished" }>): void {
     this.#changes = this.#changes.filter((other) => other.session !== session);
-    this.#world.recorder.record({
-      type: "fault",
-      atMs: Math.floor(this.#nowMs()),
-      fault: change.fault,
-      members: namesOf(change),
-      result: problem ? "skipped" : "done",
-      detail,
-    });
+    done({ members: namesOf(change), detail, skipped: problem });
     if (problem) return;
     for (const host of this.#hostsOf(joiningOf(change))) host.join();
     for (const host of this.#hostsOf(change.remove)) host.leave();

@@ -18,7 +18,8 @@ import type { RunResult } from "../../../scenarios/verdict/run-result.ts";
 import { tallyOfHistory } from "../../../scenarios/verdict/run-tally.ts";
 import { verdictOfRun, withoutChecks } from "../../../scenarios/verdict/run-verdict.ts";
 import { SimRandom } from "../../machine/random.ts";
-import { isRequest, whyNotOnCore } from "./faults.ts";
+import { whyNotOnCore } from "./faults.ts";
+import { isRequest } from "./operator.ts";
 import type { Verification } from "./replay.ts";
 import { World, type WorldOptions } from "./world.ts";
 
@@ -56,7 +57,7 @@ const possible = { faults: possibilitiesOfEtcd(profiles.sim).faults.filter((kind
 export function endedRunOf(world: World, how: { readonly startedMs: number }): EndedRun {
   const { plan } = world;
   const { history } = world.recorder;
-  const withdrawals = withdrawalsOfVoidFaults(history, plan.members.length);
+  const withdrawals = withdrawalsOfVoidFaults(history);
   // A broken invariant ends the run early. The history is then incomplete, so the checks would report replies that
   // could not arrive any more.
   const needsChecks = world.broken === undefined;

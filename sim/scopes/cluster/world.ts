@@ -39,7 +39,7 @@ import { Invariants } from "../invariants.ts";
 import { ClientLinks } from "./clients/client-links.ts";
 import { changedField, MessageSample, roundTrip } from "./codec-round-trip.ts";
 import { kindOrders, kinds } from "./event-kinds.ts";
-import { Faults } from "./faults.ts";
+import { CoreFaults } from "./faults.ts";
 import type { HostWorld, PasswordWork, StartMember } from "./machine/host-world.ts";
 import { MemberHost } from "./machine/member-host.ts";
 import { SimPasswords } from "./machine/passwords.ts";
@@ -97,7 +97,7 @@ export class World implements HostWorld<MemberHost> {
   readonly #sessions: PlannedSessions;
   readonly #phases: PhaseSchedule;
   readonly #rules = new ClusterRules();
-  readonly #faults: Faults;
+  readonly #faults: CoreFaults;
   readonly #passwords: SimPasswords;
   readonly #recoded: MessageSample;
   readonly #endUs: number;
@@ -128,8 +128,9 @@ export class World implements HostWorld<MemberHost> {
       world: this.#sessionsWorld(),
     });
     this.operator = new Operator(this);
-    this.#phases = new PhaseSchedule({ plan, recorder: this.recorder });
-    this.#faults = new Faults(this);
+    this.#faults = new CoreFaults(this);
+    const faults = this.#faults.log.expect(plan);
+    this.#phases = new PhaseSchedule({ plan: { ...plan, faults }, recorder: this.recorder });
     this.#begin();
   }
 
@@ -168,7 +169,7 @@ export class World implements HostWorld<MemberHost> {
     return this.#faults.sources;
   }
 
-  /** Makes a fault now; it need not be part of the plan. @param salt see {@link Faults.make} */
+  /** Makes a fault now; it need not be part of the plan. @param salt see {@link CoreFaults.make} */
   makeFault(fault: Fault, salt?: number): void {
     this.#faults.make(fault, salt);
     for (const { from, to, processNumber, message } of this.network.takeReleased()) {

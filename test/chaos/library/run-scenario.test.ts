@@ -140,7 +140,9 @@ test("the leader and one follower of five are a minority, so the others elect a 
   const faults = [at(3_000).partition(["leader", "follower"])];
   const five = scenario({ ...light, cluster: { voters: 5, swarm: false }, faults });
   const { history, verdict } = runPlan(writtenPlanOf(five, 1, planOf));
-  const [minority = [], majority = []] = (madeFaults(history)[0]?.detail ?? "").split(" | ").map((it) => it.split(" "));
+  const [minority = [], majority = []] = (madeFaults(history)[0]?.detail ?? "")
+    .split(" | ")
+    .map((it) => it.slice(1, -1).split(", "));
   const leaders = history.filter((it) => it.type === "role").filter(({ role }) => role === "leader");
   expect([verdict, minority.length, majority.length]).toEqual(["holds", 2, 3]);
   expect(minority[0]).toBe(leaders.findLast(({ atMs }) => atMs < 3_000)?.member);
@@ -218,7 +220,7 @@ test("each written fault that does nothing has a warning with a remedy, and no r
       /^restart: .* 1 ms: there was nothing to repair; plan it after/,
       /^healNetwork: .* 2 ms: there was nothing to repair; plan it after/,
       /^copyDisk: .* 3 ms: .*; add restoreDisk/,
-      /^kill: .* 900 ms: it is already stopped; restart/,
+      /^kill: .* 900 ms: it is down already; restart/,
       /^interrupt: .* 901 ms: it waited in vain .*; plan it earlier/,
     ].map((pattern) => expect.stringMatching(pattern)),
   );

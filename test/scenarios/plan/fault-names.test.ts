@@ -26,7 +26,7 @@ import { possibilitiesOfStore } from "../../../scenarios/targets/store/search/re
 import { storeScenario } from "../../../scenarios/targets/store/search/store-scenario.ts";
 import { planOnStore } from "../../../scenarios/targets/store/store-plan.ts";
 import { SimRandom } from "../../../sim/machine/random.ts";
-import { unsimulatedFaults } from "../../../sim/scopes/cluster/faults.ts";
+import { whyUnsimulated } from "../../../sim/scopes/cluster/machines.ts";
 import { assertPlan } from "../../../sim/targets/client/fault-shapes.ts";
 import { settingsOf } from "../../../sim/targets/client/options.ts";
 import { faultPlan, planMenu } from "../../../sim/targets/client/properties/fault-plan.ts";
@@ -70,7 +70,7 @@ describe("a kind selects valid faults of only that kind", () => {
     const settings = settingsOf({ faults: [kind], faultsForMs: 20_000 });
     const plans = seeds(4).map((seed) => faultsOf(settings, seed));
     expect(kindsOfProgram(plans.flat())).toEqual([kind]);
-    expect(plans.flat().filter(({ fault }) => !Object.hasOwn(unsimulatedFaults, fault.fault))).not.toEqual([]);
+    expect(plans.flat().filter(({ fault }) => !isMemberFault(fault) || !whyUnsimulated(fault.fault))).not.toEqual([]);
     for (const planned of plans) assertPlan(planOf(settings, 1, []), planned, kind);
   });
 

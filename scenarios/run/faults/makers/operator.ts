@@ -60,7 +60,8 @@ function changeMembers(fault: MembershipFault, run: Run): Work<FaultResult | und
     // A transfer to a member that is cut off would hold back the repair that it waits for, until it is given up.
     const mayNeedRepair = fault.fault === "transferLeader" && run.isCut;
     const making = askOperator(fault, operator, machines);
-    return operator.delaysFaults && !mayNeedRepair ? making : besideOthers(fault, run, making);
+    const beginsAtOnce = operator.overlapsChanges || (operator.delaysFaults && !mayNeedRepair);
+    return beginsAtOnce ? making : besideOthers(fault, run, making);
   });
 }
 

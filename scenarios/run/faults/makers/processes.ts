@@ -74,6 +74,7 @@ function* kill(
     return yield* ifSilent({ members, detail: `SIGKILL${note}` }, machines);
   }
   const losses = yield* machines.losePower(members);
+  if (losses.length === 0) return { members, powerLoss, detail: "" };
   const detail = `power lost${note}: ${members.map((name, at) => `${name}: ${losses[at]}`).join("; ")}`;
   return yield* ifSilent({ members, powerLoss, losses, detail }, machines);
 }

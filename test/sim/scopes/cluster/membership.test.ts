@@ -5,7 +5,6 @@ import { describe, expect, test } from "vitest";
 import { memberIdOf, requestIdOf } from "../../../../core/index.ts";
 import { scenarioNamed } from "../../../../scenarios/catalog/index.ts";
 import type { Plan } from "../../../../scenarios/plan/plan.ts";
-import { type MemberChange, type MembershipFault, memberChangeOf } from "../../../../scenarios/run/session/operator.ts";
 import { planOf } from "../../../../sim/scopes/cluster/runner.ts";
 import { World } from "../../../../sim/scopes/cluster/world.ts";
 
@@ -20,12 +19,6 @@ function ran(plan: Plan): World {
   world.run();
   expect(world.broken).toBeUndefined();
   return world;
-}
-
-function changeOf(fault: MembershipFault): MemberChange {
-  const change = memberChangeOf(fault, (name) => name);
-  if (change === undefined) throw new Error("the fault names no member");
-  return change;
 }
 
 const votersOf = (world: World) => world.hosts.find((host) => host.isUp)?.member?.raft.configuration.voters;
@@ -89,7 +82,7 @@ test("a member starts even if the reply to its addition was lost", () => {
   const { replied } = world.operator;
   world.operator.replied = () => true;
   for (const target of ["n4", "n5"]) {
-    world.operator.begin(changeOf({ fault: "addMember", target, learner: false }));
+    world.makeFault({ fault: "addMember", target, learner: false });
     world.run(target === "n4" ? 9_500 : 10_000);
   }
   world.operator.replied = replied;
@@ -116,7 +109,7 @@ describe("a member that stops because it was removed", () => {
   test("is not part of the final reads, even if the operator got no reply", () => {
     const world = begun();
     expect(world.hosts[0]?.member?.raft.role).toBe("follower");
-    world.operator.begin(changeOf({ fault: "removeMember", target: "n3" }));
+    world.makeFault({ fault: "removeMember", target: "n3" });
     world.hosts[0]?.pause();
     world.operator.wake = () => {};
     world.run(7_000);

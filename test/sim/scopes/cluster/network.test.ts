@@ -30,7 +30,7 @@ networkSuite({
         }
       },
       cutOneWay: async ({ from, to }) => network.cutOneWay(slotOf(from), slotOf(to)),
-      healAll: async () => network.heal(),
+      healAll: async () => network.healAmong([...inboxes.keys()]),
       restart: async (member) => {
         lives[slotOf(member)] = (lives[slotOf(member)] ?? 0) + 1;
         inboxes[slotOf(member)] = [];
@@ -48,16 +48,14 @@ const cutsOf = (network: SimNetwork): string[] => {
   return cuts;
 };
 
-test("a partition cuts the links between groups, and isolates members in no group", () => {
-  const network = new SimNetwork({ seed: 1, members: 4, law: calm });
-  network.partition([[0, 1], [2]]);
-  expect(cutsOf(network)).toEqual(["0→2", "0→3", "1→2", "1→3", "2→0", "2→1", "2→3", "3→0", "3→1", "3→2"]);
-});
-
 test("healing some members leaves their links to the others cut", () => {
   const network = new SimNetwork({ seed: 1, members: 4, law: calm });
-  network.isolate(0);
-  network.isolate(3);
+  for (const cut of [0, 3]) {
+    for (const other of [0, 1, 2, 3]) {
+      network.cutOneWay(cut, other);
+      network.cutOneWay(other, cut);
+    }
+  }
   network.healAmong([0, 1, 2]);
   expect(cutsOf(network)).toEqual(["0→3", "1→3", "2→3", "3→0", "3→1", "3→2"]);
 });
@@ -91,7 +89,7 @@ test("a clogged link holds messages back in order, and releases each once when i
   expect(network.takeReleased()).toEqual([]);
   network.healAmong([1, 2]);
   expect(network.takeReleased()).toEqual([]);
-  network.heal();
+  network.healAmong([0, 1, 2]);
   expect(network.takeReleased().map(({ processNumber }) => processNumber)).toEqual([1, 2]);
   expect(network.takeReleased()).toEqual([]);
   expect(network.hold({ from: 0, to: 1, processNumber: 1, message: word(1) })).toBe(false);
@@ -102,7 +100,7 @@ test("a clogged link loses the messages beyond its limit", () => {
   network.clog(1);
   for (let processNumber = 1; processNumber <= 5_000; processNumber++)
     network.hold({ from: 0, to: 1, processNumber, message: word(processNumber) });
-  network.heal();
+  network.healAmong([0, 1]);
   const released = network.takeReleased();
   expect(released.length).toBe(2_000);
   expect(released.at(-1)?.processNumber).toBe(2_000);

@@ -238,7 +238,7 @@ describe("the simulated world", () => {
       "restoreDisk  skipped",
       "cutOneWay n2+n3 done",
       "partition n1+n2+n3 done",
-      "healNetwork n1+n2+n3 done",
+      "healNetwork  done",
       "clockJump n2 done",
       "clockDrift n3 done",
       "slowDisk n3 done",
