@@ -4,7 +4,7 @@
 
 import { join } from "node:path";
 import { verdictForCommand } from "../../scenarios/check/expected-violation.ts";
-import { testedTooLittle } from "../../scenarios/verdict/judgement.ts";
+import { testedTooLittle } from "../../scenarios/verdict/command-verdict.ts";
 import type { RunCause } from "../../scenarios/verdict/run-result.ts";
 import { hasOnlyDoubts } from "../../scenarios/verdict/run-verdict.ts";
 import { linesOfAccount } from "../explain/account-text.ts";

@@ -4,7 +4,7 @@
  */
 
 import { isTrial } from "../../scenarios/targets/store/trial/trial.ts";
-import type { Judgement } from "../../scenarios/verdict/judgement.ts";
+import type { Judgement } from "../../scenarios/verdict/command-verdict.ts";
 import { jsonOfRun } from "../explain/verdict.ts";
 import { JsonOutput } from "./json-output.ts";
 import type { FinishedRun } from "./world.ts";

@@ -2,7 +2,7 @@
  * The standard output of a command with `--json`. Scripts take each line for a run, so the result of the whole command is
  * no further line, but a field of the last one.
  */
-import type { Judgement } from "../../scenarios/verdict/judgement.ts";
+import type { Judgement } from "../../scenarios/verdict/command-verdict.ts";
 import { toolVersion } from "../../scenarios/version.ts";
 
 /** Keeps the newest object until the next one, because it may be the last. */

@@ -11,8 +11,8 @@ import { ranCommands, simulatesOwnCore } from "../../scenarios/history/tested.ts
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import { commandsCheck } from "../../scenarios/targets/folder/run/command-check.ts";
 import { isTrial } from "../../scenarios/targets/store/trial/trial.ts";
+import { knownCausesOf, testedTooLittle } from "../../scenarios/verdict/command-verdict.ts";
 import { keyOfExcused } from "../../scenarios/verdict/excused-failures.ts";
-import { knownCausesOf, testedTooLittle } from "../../scenarios/verdict/judgement.ts";
 import type { RunCause, RunResult } from "../../scenarios/verdict/run-result.ts";
 import { doubtsCheck } from "../../scenarios/verdict/run-verdict.ts";
 import {
@@ -22,7 +22,7 @@ import {
   symptomOfCause,
   symptomsOf,
   toldCausesOf,
-} from "../../scenarios/verdict/signature/causes.ts";
+} from "../../scenarios/verdict/signature/signatures.ts";
 import { doubtsIn } from "../../scenarios/verdict/untested.ts";
 import { causesOf, groupOf, type ListedRun } from "../explain/campaign/causes.ts";
 import { RunCounter, type RunTotals } from "../explain/campaign/totals.ts";

@@ -4,8 +4,8 @@
 import { failsAsExpected } from "../../scenarios/check/expected-violation.ts";
 import type { CheckResult } from "../../scenarios/check/verdict.ts";
 import { loopRemedy } from "../../scenarios/targets/store/node-script.ts";
-import { testedTooLittle } from "../../scenarios/verdict/judgement.ts";
-import { harmsOf, shrunkCauseOf, toldCausesOf } from "../../scenarios/verdict/signature/causes.ts";
+import { testedTooLittle } from "../../scenarios/verdict/command-verdict.ts";
+import { harmsOf, shrunkCauseOf, toldCausesOf } from "../../scenarios/verdict/signature/signatures.ts";
 import { faultlineLine } from "../host/command-line.ts";
 import { amountText, countText } from "../host/html.ts";
 import { type OfScenario, shownCheckName, shownChecksOf } from "./check-names.ts";

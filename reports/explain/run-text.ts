@@ -6,7 +6,7 @@ import { expectationText, passes } from "../../scenarios/check/expected-violatio
 import { testedByAll, testedText } from "../../scenarios/history/tested.ts";
 import { presentMachine } from "../../scenarios/plan/machine-label.ts";
 import { accountOfRun } from "../../scenarios/verdict/account.ts";
-import { testedTooLittle } from "../../scenarios/verdict/judgement.ts";
+import { testedTooLittle } from "../../scenarios/verdict/command-verdict.ts";
 import { hasOnlyDoubts } from "../../scenarios/verdict/run-verdict.ts";
 import { amountText } from "../host/html.ts";
 import { linesOfAccount } from "./account-text.ts";

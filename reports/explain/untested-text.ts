@@ -3,7 +3,7 @@
  */
 
 import { kindsTextOf, shownNameOf } from "../../scenarios/plan/faults/fault-names.ts";
-import type { Judgement } from "../../scenarios/verdict/judgement.ts";
+import type { Judgement } from "../../scenarios/verdict/command-verdict.ts";
 import type { RunResult } from "../../scenarios/verdict/run-result.ts";
 import { isCutOff, type Untested } from "../../scenarios/verdict/untested.ts";
 import { amountText } from "../host/html.ts";

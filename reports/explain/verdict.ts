@@ -10,7 +10,7 @@ import { isOwnTarget, ranCommands, ranOnNodes, testedOf } from "../../scenarios/
 import { programCheck } from "../../scenarios/targets/client/program-failure.ts";
 import { namesStore } from "../../scenarios/targets/store/store-name.ts";
 import { accountOfRun } from "../../scenarios/verdict/account.ts";
-import type { Judgement } from "../../scenarios/verdict/judgement.ts";
+import type { Judgement } from "../../scenarios/verdict/command-verdict.ts";
 import type { RunResult } from "../../scenarios/verdict/run-result.ts";
 import { tallyOfRun } from "../../scenarios/verdict/run-tally.ts";
 import { toolVersion } from "../../scenarios/version.ts";

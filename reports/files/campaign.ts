@@ -9,11 +9,11 @@ import { causesOfCampaign, type JudgedCampaign } from "../explain/campaign/campa
 import type { ListedRun } from "../explain/campaign/causes.ts";
 import { replaceTextFile, requireWritableDirectory } from "../host/output.ts";
 import type { PicturedRun } from "../page/diagram/picture.ts";
-import { junitOfCampaign } from "../page/junit.ts";
 import { overviewOf } from "../page/overview.ts";
 import { picturesMax } from "../page/overview-causes.ts";
 import { isReplayable } from "../page/overview-rows.ts";
 import { simulatorScript } from "../page/scripts.ts";
+import { junitOfCampaign } from "./junit.ts";
 import { readRun } from "./read-run.ts";
 
 /**

@@ -15,7 +15,7 @@ import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import { fitsMasked } from "../../scenarios/secrets/mask.ts";
 import { isRecord } from "../../scenarios/shape.ts";
 import type { RunCause } from "../../scenarios/verdict/run-result.ts";
-import { causeTextOf, type Finding, recordableCausesOf } from "../../scenarios/verdict/signature/causes.ts";
+import { causeTextOf, type Finding, recordableCausesOf } from "../../scenarios/verdict/signature/signatures.ts";
 import type { ListedRun } from "../explain/campaign/causes.ts";
 import { row } from "../explain/screen.ts";
 import { UsageError } from "../host/exit-code.ts";

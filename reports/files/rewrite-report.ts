@@ -9,8 +9,8 @@ import { verdictOfRun } from "../../scenarios/verdict/run-verdict.ts";
 import type { ExplainableRun } from "../explain/explanation.ts";
 import { replaceTextFile } from "../host/output.ts";
 import { simulatorOfPage } from "../page/document.ts";
-import { junitOf } from "../page/junit.ts";
 import { pageOf } from "../page/page.ts";
+import { junitOf } from "./junit.ts";
 import { readRun } from "./read-run.ts";
 import { explainedSummaryOf, RunDirectory } from "./run-directory.ts";
 

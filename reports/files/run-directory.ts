@@ -26,8 +26,8 @@ import { createDirectory, replaceTextFile, writingTo } from "../host/output.ts";
 import { readJsonFile } from "../host/text-file.ts";
 import type { PicturedRun } from "../page/diagram/picture.ts";
 import { drillTextOf, issueTextOf } from "../page/issue-text.ts";
-import { junitOf } from "../page/junit.ts";
 import { pageOf } from "../page/page.ts";
+import { junitOf } from "./junit.ts";
 import { maskLogs } from "./mask-logs.ts";
 
 /** What a directory can have besides its plan. Results come before their evidence, and are deleted in this order. */

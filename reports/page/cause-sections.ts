@@ -3,7 +3,7 @@
  */
 
 import { createHash } from "node:crypto";
-import { type Finding, findingsOf, shrunkCauseOf } from "../../scenarios/verdict/signature/causes.ts";
+import { type Finding, findingsOf, shrunkCauseOf } from "../../scenarios/verdict/signature/signatures.ts";
 import { explanationOf, firstViolationOf } from "../explain/explanation.ts";
 import { slipText } from "../explain/repeat-line.ts";
 import { escapeHtml } from "../host/html.ts";

@@ -2,7 +2,7 @@
  * The first part of an overview: each cause of failure once, with the picture of its smallest example.
  */
 
-import { shrunkCauseOf } from "../../scenarios/verdict/signature/causes.ts";
+import { shrunkCauseOf } from "../../scenarios/verdict/signature/signatures.ts";
 import { areAtPoints, type Cause, runsText, seedsText } from "../explain/campaign/causes.ts";
 import { repeatLine } from "../explain/repeat-line.ts";
 import { amountText, countText, escapeHtml } from "../host/html.ts";

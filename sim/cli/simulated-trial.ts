@@ -15,7 +15,7 @@ import { hasExceededBudget } from "../../scenarios/run/budget/excess.ts";
 import { hasCrashed } from "../../scenarios/targets/store/trial/trial.ts";
 import type { RunResult } from "../../scenarios/verdict/run-result.ts";
 import type { Pool } from "../search/pool.ts";
-import { Remembered } from "../targets/store/remembered.ts";
+import { Remembered } from "../targets/store/cached-work.ts";
 import { keptScript } from "../targets/store/store-script.ts";
 import { subjectOf } from "../targets/subject-of.ts";
 import { repeatableCheck } from "../world/repetition.ts";

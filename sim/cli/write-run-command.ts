@@ -16,7 +16,7 @@ import { type AnyPlan, isGuestPlan } from "../../scenarios/plan/any-plan.ts";
 import { budgetsCheck, hangsBusily } from "../../scenarios/run/budget/excess.ts";
 import { withOverrun } from "../../scenarios/targets/store/limits.ts";
 import type { RunResult } from "../../scenarios/verdict/run-result.ts";
-import { shrunkEvidenceOf } from "../../scenarios/verdict/signature/causes.ts";
+import { shrunkEvidenceOf } from "../../scenarios/verdict/signature/signatures.ts";
 import { defaultMode, type RunMode } from "../scopes/scope.ts";
 import { ownScopeOf } from "../scopes/scopes.ts";
 import { type FailureShrinking, showingCauseOf, shrinkFailure } from "../search/shrink-failure.ts";

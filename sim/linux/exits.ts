@@ -12,6 +12,8 @@ import {
 } from "../../scenarios/run/exit.ts";
 import { isRuntimeError } from "../../scenarios/run/logs/crash-log.ts";
 import type { GuestExit } from "../machine/process.ts";
+import { handledCrashOf, stackOf } from "./backtrace/stack.ts";
+import { crashSignals } from "./backtrace/unwind.ts";
 import type { CallEvidence } from "./call-evidence.ts";
 import type { MadeCall } from "./kernel/execution.ts";
 import type { Process } from "./kernel/process.ts";
@@ -21,8 +23,6 @@ import type { ProcessLogs } from "./logs.ts";
 import { callName } from "./ptrace/call-numbers.ts";
 import { E, resultText } from "./ptrace/errors.ts";
 import type { Fault } from "./ptrace/tracee.ts";
-import { handledCrashOf, stackOf } from "./stack/stack.ts";
-import { crashSignals } from "./stack/unwind.ts";
 
 const callsMax = 8;
 const servingCalls = new Set(["listen", "accept", "accept4"]);

@@ -14,6 +14,7 @@ import type { Clock } from "../machine/clock.ts";
 import type { AfterChange, ComingChange } from "../machine/disk.ts";
 import type { GuestExit, GuestProcess, Launch } from "../machine/process.ts";
 import { sigterm } from "../machine/process.ts";
+import { placeTextOf } from "./backtrace/stack.ts";
 import { CallEvidence } from "./call-evidence.ts";
 import { callTable } from "./calls/table.ts";
 import { type NativeCommand, startCommand } from "./command.ts";
@@ -35,7 +36,6 @@ import { ended, Obstacle } from "./ptrace/errors.ts";
 import { supervisor } from "./ptrace/supervisor.ts";
 import type { Launcher } from "./ptrace/tracee.ts";
 import type { Sending } from "./sockets/socket-file.ts";
-import { placeTextOf } from "./stack/stack.ts";
 import { NativeUsage } from "./usage.ts";
 
 /** What each start of a node gets. */

@@ -28,9 +28,9 @@ import { fileSizesOf, restoreImage, type TreeImage } from "../../scenarios/disk/
 import type { FileSystemKind, Hazard } from "../../scenarios/plan/hazards.ts";
 import type { Meter } from "../../scenarios/run/budget/meter.ts";
 import type { Clock } from "./clock.ts";
+import { Looks } from "./disk-looks.ts";
 import { errno } from "./errno.ts";
 import { Locks } from "./locks.ts";
-import { Looks } from "./looks.ts";
 import { nsPerMs, nsPerUs, type Timeline } from "./timeline.ts";
 import { windowed } from "./windowed-random.ts";
 

@@ -21,7 +21,7 @@ import { simulatesOwnCore } from "../../scenarios/history/tested.ts";
 import { type AnyPlan, isGuestPlan } from "../../scenarios/plan/any-plan.ts";
 import { isTimeUp } from "../../scenarios/run/time-up.ts";
 import type { RunResult } from "../../scenarios/verdict/run-result.ts";
-import { findingsOf } from "../../scenarios/verdict/signature/causes.ts";
+import { findingsOf } from "../../scenarios/verdict/signature/signatures.ts";
 import type { RunMode } from "../scopes/scope.ts";
 import { withoutNeed, withPresentBuilds } from "../targets/guest-targets.ts";
 import { adviceOnArchitecture } from "../targets/other-system.ts";

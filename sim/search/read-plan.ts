@@ -19,7 +19,7 @@ import {
 } from "../../scenarios/plan/plan.ts";
 import { isSimulated } from "../../scenarios/plan/plan-format.ts";
 import { issueText } from "../../scenarios/shape.ts";
-import { testedTooLittle } from "../../scenarios/verdict/judgement.ts";
+import { testedTooLittle } from "../../scenarios/verdict/command-verdict.ts";
 import type { RunResult, RunSummary } from "../../scenarios/verdict/run-result.ts";
 import { toolVersion } from "../../scenarios/version.ts";
 import { changeOfArchitecture } from "../targets/other-system.ts";

@@ -8,7 +8,7 @@ import { findsHangs } from "../../scenarios/check/verdict.ts";
 import { type AnyPlan, isGuestPlan } from "../../scenarios/plan/any-plan.ts";
 import { SmallestPlan } from "../../scenarios/search/shrink/smallest-plan.ts";
 import type { RunResult } from "../../scenarios/verdict/run-result.ts";
-import { causeOf, sameBugIn } from "../../scenarios/verdict/signature/causes.ts";
+import { causeOf, sameBugIn } from "../../scenarios/verdict/signature/signatures.ts";
 import { defaultMode, type RunMode } from "../scopes/scope.ts";
 import { scopeOf } from "../targets/scope-of-plan.ts";
 import type { Pool } from "./pool.ts";

@@ -23,7 +23,7 @@ import type { EtcdTarget, Plan, PlannedBuild, StoreTarget } from "../../scenario
 import { serialisePlan } from "../../scenarios/plan/plan-format.ts";
 import { isOnlySimulated } from "../../scenarios/run/checks/table.ts";
 import { isTimeUp } from "../../scenarios/run/time-up.ts";
-import { causeOf, symptomsOf } from "../../scenarios/verdict/signature/causes.ts";
+import { causeOf, symptomsOf } from "../../scenarios/verdict/signature/signatures.ts";
 import { isCommandOf } from "../go/compile/build-command.ts";
 import { isSourceOf } from "../go/compile/build-etcd.ts";
 import { buildObservers } from "../go/compile/compiling.ts";

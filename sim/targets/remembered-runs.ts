@@ -6,9 +6,9 @@
  */
 import { totalmem } from "node:os";
 import { HostError } from "../../scenarios/targets/client/run-errors.ts";
-import { testedTooLittle } from "../../scenarios/verdict/judgement.ts";
+import { testedTooLittle } from "../../scenarios/verdict/command-verdict.ts";
 import type { RunResult } from "../../scenarios/verdict/run-result.ts";
-import { causeOf, findingsOf } from "../../scenarios/verdict/signature/causes.ts";
+import { causeOf, findingsOf } from "../../scenarios/verdict/signature/signatures.ts";
 import { doubtsIn, type Untested } from "../../scenarios/verdict/untested.ts";
 import type { Launcher } from "../linux/ptrace/tracee.ts";
 import { Difference, RecallFailure } from "../linux/remembered/inputs.ts";

@@ -18,7 +18,7 @@ import { withOverrun } from "../../scenarios/targets/store/limits.ts";
 import type { Overrun, RunResult, Trace } from "../../scenarios/verdict/run-result.ts";
 import { withPossibilities } from "../../scenarios/verdict/run-tally.ts";
 import { verdictOfRun } from "../../scenarios/verdict/run-verdict.ts";
-import { focusedOn } from "../../scenarios/verdict/signature/causes.ts";
+import { focusedOn } from "../../scenarios/verdict/signature/signatures.ts";
 import { releaseProcesses, writeCoreFiles } from "../linux/debuggers.ts";
 import { NativeGuest } from "../linux/guest.ts";
 import type { GuestProcess } from "../machine/process.ts";

@@ -11,12 +11,12 @@ import type { Fault, FaultOf } from "../../scenarios/plan/faults/faults.ts";
 import { type Plan, type PlannedStore, storeIn } from "../../scenarios/plan/plan.ts";
 import { roundsOf } from "../../scenarios/plan/rounds.ts";
 import { isInspection } from "../../scenarios/run/checks/table.ts";
-import { BestCuts, type Cut, type Cuts, weightOf } from "../../scenarios/search/shrink/best-cuts.ts";
 import { etcdCuts } from "../../scenarios/search/shrink/etcd-cuts.ts";
 import { fewerExercises } from "../../scenarios/search/shrink/exercise-cuts.ts";
 import { type FailedPlan, failedPlanOf } from "../../scenarios/search/shrink/failed-plan.ts";
 import { failureOf } from "../../scenarios/search/shrink/first-sign.ts";
 import { LikelyCuts } from "../../scenarios/search/shrink/likely-cuts.ts";
+import { BestCuts, type Cut, type Cuts, weightOf } from "../../scenarios/search/shrink/next-cut.ts";
 import { partCuts } from "../../scenarios/search/shrink/part-cuts.ts";
 import type { Failure } from "../../scenarios/search/shrink/plan-parts.ts";
 import {

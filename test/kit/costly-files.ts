@@ -74,7 +74,7 @@ export const costlyFiles: readonly string[] = [
   "test/sim/linux/projects.real.test.ts",
   "test/sim/linux/remembered-programs.real.test.ts",
   "test/sim/linux/sanitizers.real.test.ts",
-  "test/sim/linux/stack/c.real.test.ts",
+  "test/sim/linux/backtrace/c.real.test.ts",
   "test/sim/linux/stores.real.test.ts",
   "test/sim/linux/platforms/other-processor.real.test.ts",
   "test/sim/targets/client/rules.test.ts",

@@ -9,7 +9,7 @@ test("only the verdict of a run and the judgement of a command combine verdicts"
   const users = sourceFiles(productFolders).filter(({ code }) => /\bworstVerdict\(/.test(code));
   expect(users.map(({ path }) => path).sort()).toEqual([
     "scenarios/check/verdict.ts",
-    "scenarios/verdict/judgement.ts",
+    "scenarios/verdict/command-verdict.ts",
     "scenarios/verdict/run-verdict.ts",
   ]);
 });

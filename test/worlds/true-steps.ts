@@ -18,7 +18,12 @@ import { unreported } from "../../scenarios/history/operations.ts";
 import { isStepPlan } from "../../scenarios/plan/any-plan.ts";
 import { type FaultName, isFaultName, isRepairName } from "../../scenarios/plan/faults/faults.ts";
 import type { RunResult, StoryStep } from "../../scenarios/verdict/run-result.ts";
-import { type Finding, findingsOf, runCauseOf, withViolationFirst } from "../../scenarios/verdict/signature/causes.ts";
+import {
+  type Finding,
+  findingsOf,
+  runCauseOf,
+  withViolationFirst,
+} from "../../scenarios/verdict/signature/signatures.ts";
 import {
   blameMistakesOf,
   causeMistakesOf,

@@ -47,8 +47,8 @@ import { type DrillOptions, exitCodeOfDrillError, unlessCutOff } from "../../dri
 import { probeMachine, type Target } from "../../drill/target.ts";
 import { defaultTargetOf, loadTarget, type TargetOptions } from "../../targets/parse-target.ts";
 import { chooseCampaign, type DrillCampaign, type DrillFlags, shrinkSDefault } from "./choose-campaign.ts";
+import { drilledWorld } from "./drilled-world.ts";
 import { checkPlanOfProcedure, procedureOf } from "./procedure-arguments.ts";
-import { drilledWorld } from "./reduce.ts";
 import { drillTrial, drillTrialOnServedDisks, linesOfTrial } from "./trial.ts";
 
 /** The default of `--network` depends on the target. */

@@ -7,7 +7,7 @@ import type { Plan } from "../../../scenarios/plan/plan.ts";
 import type { ClusterState } from "../../../scenarios/verdict/run-result.ts";
 import { OptionError, RecurringError } from "../../cluster/cluster-error.ts";
 import { type DrillOptions, drillOne, noteIfCutOff } from "../../drill/record/drill-plans.ts";
-import { drilledWorld } from "./reduce.ts";
+import { drilledWorld } from "./drilled-world.ts";
 import type { SearchLoad } from "./summary.ts";
 
 /**

@@ -16,7 +16,7 @@ import {
   profileOf,
 } from "../../drill/record/drill-plans.ts";
 import type { Planner } from "../../drill/target.ts";
-import { drilledWorld } from "./reduce.ts";
+import { drilledWorld } from "./drilled-world.ts";
 
 /** The plans of the campaign, or the stage with the one run that decides it. */
 type Surveyed = { readonly planner: Planner } | { readonly stage: Stage<Plan> };

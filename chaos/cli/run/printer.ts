@@ -30,9 +30,9 @@ import { type AimedRunName, originOf } from "../../../scenarios/targets/client/p
 import type { ProgramFailure } from "../../../scenarios/targets/client/program-failure.ts";
 import type { ProgramTally } from "../../../scenarios/targets/client/program-tally.ts";
 import { accountOfRun } from "../../../scenarios/verdict/account.ts";
-import type { Work } from "../../../scenarios/verdict/judgement.ts";
+import type { Work } from "../../../scenarios/verdict/command-verdict.ts";
 import type { RunResult } from "../../../scenarios/verdict/run-result.ts";
-import { causeOf } from "../../../scenarios/verdict/signature/causes.ts";
+import { causeOf } from "../../../scenarios/verdict/signature/signatures.ts";
 import { totalOf } from "../../../scenarios/verdict/tally.ts";
 import { discardLogs } from "../../targets/client/real-world.ts";
 import type { RunFlags } from "./options.ts";

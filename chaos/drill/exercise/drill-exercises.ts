@@ -12,7 +12,7 @@ import type { ExercisedCluster } from "../../../scenarios/targets/etcd/exercise/
 import { freePorts } from "../../cluster/link/free-ports.ts";
 import { runProgram } from "../../cluster/process/run-program.ts";
 import { basicEnvironment, faultlineCommand } from "../../cluster/programs.ts";
-import { workOf } from "../load/promises.ts";
+import { workOf } from "../load/work-promises.ts";
 import type { OpenTarget, Target } from "../target.ts";
 import { linkTo } from "./member-link.ts";
 

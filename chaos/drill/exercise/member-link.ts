@@ -8,7 +8,7 @@ import { EtcdClient } from "../../client/client.ts";
 import { AdminClient } from "../../cluster/admin-client.ts";
 import type { Certificates } from "../../cluster/certificates.ts";
 import type { MemberAddresses } from "../../cluster/member-flags.ts";
-import { workOf } from "../load/promises.ts";
+import { workOf } from "../load/work-promises.ts";
 import { HttpClient } from "./http-client.ts";
 
 export function linkTo(

@@ -2,7 +2,7 @@
  * Runs work beside the faults of the plan, and keeps its first error for the drill.
  */
 import type { Work } from "../../../scenarios/run/work.ts";
-import { promiseOf } from "../load/promises.ts";
+import { promiseOf } from "../load/work-promises.ts";
 
 export class Background {
   /** Bounded by the faults of the plan. */

@@ -7,7 +7,7 @@ import { type FaultResult, skipped } from "../../../scenarios/run/faults/fault-e
 import { logDirectory, type MemberDisks } from "../../../scenarios/targets/etcd/lost-disks.ts";
 import { backendsOf, type flipStoredValue } from "../disk/backend-file.ts";
 import { dataFileOf } from "../disk/member-files.ts";
-import { workOf } from "../load/promises.ts";
+import { workOf } from "../load/work-promises.ts";
 import type { FaultContext } from "./fault-context.ts";
 
 /** The data directories of the members that the drill has started. */

@@ -12,7 +12,7 @@ import type { End } from "../../../scenarios/run/process-ends.ts";
 import type { MemberDisks } from "../../../scenarios/targets/etcd/lost-disks.ts";
 import { faultPeriodsOf } from "../../../scenarios/verdict/fault-periods.ts";
 import type { Untested } from "../../../scenarios/verdict/untested.ts";
-import { workOf } from "../load/promises.ts";
+import { workOf } from "../load/work-promises.ts";
 import type { FaultContext } from "./fault-context.ts";
 import { isStalePanic, stalePanicText } from "./unpromised.ts";
 

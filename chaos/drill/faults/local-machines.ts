@@ -12,7 +12,7 @@ import type { Machines } from "../../../scenarios/run/faults/machines.ts";
 import { LostDisks } from "../../../scenarios/targets/etcd/lost-disks.ts";
 import type { EtcdOperator } from "../../../scenarios/targets/etcd/operator.ts";
 import { damageStoredRecord, flipStoredValue } from "../disk/backend-file.ts";
-import { workOf } from "../load/promises.ts";
+import { workOf } from "../load/work-promises.ts";
 import { type Capabilities, whyNotPossible } from "../machine/abilities.ts";
 import type { Cluster } from "../members/cluster.ts";
 import { disksOf, flipBit } from "./disk-faults.ts";

@@ -9,7 +9,7 @@ import { joiningOf, type MemberChange } from "../../../scenarios/run/session/ope
 import { EtcdOperator, type OperatedMember, type Release } from "../../../scenarios/targets/etcd/operator.ts";
 import type { EtcdClient, Pending } from "../../client/client.ts";
 import { Transport } from "../../client/transport.ts";
-import { workOf } from "../load/promises.ts";
+import { workOf } from "../load/work-promises.ts";
 import type { FaultContext } from "./fault-context.ts";
 
 const listedWithinMs = 20_000;

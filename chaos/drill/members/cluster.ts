@@ -18,8 +18,8 @@ import { plainRange } from "../../client/plain-range.ts";
 import { withCallbacks } from "../../client/with-callbacks.ts";
 import { ClusterError } from "../../cluster/cluster-error.ts";
 import type { ProcessState } from "../../cluster/process/supervisor.ts";
-import { workOf } from "../load/promises.ts";
 import { Timers } from "../load/timers.ts";
+import { workOf } from "../load/work-promises.ts";
 import type { ClusterOptions } from "./cluster-options.ts";
 import type { MembershipStatus } from "./member-processes.ts";
 

@@ -12,7 +12,7 @@ import type { Run } from "../../../scenarios/run/run.ts";
 import type { Server } from "../../../scenarios/run/server.ts";
 import { start, type Work } from "../../../scenarios/run/work.ts";
 import type { RunResult } from "../../../scenarios/verdict/run-result.ts";
-import { workOf } from "../load/promises.ts";
+import { workOf } from "../load/work-promises.ts";
 import type { Cluster } from "../members/cluster.ts";
 
 /** What a target has seen of its nodes. All times are those of `performance.now()`. */

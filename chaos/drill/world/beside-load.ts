@@ -7,7 +7,7 @@ import type { Plan } from "../../../scenarios/plan/plan.ts";
 import type { BesideLoad } from "../../../scenarios/run/server.ts";
 import { beginExercises } from "../exercise/drill-exercises.ts";
 import { Contenders } from "../load/contenders.ts";
-import { workOf } from "../load/promises.ts";
+import { workOf } from "../load/work-promises.ts";
 import { checkLearners } from "../observe/learners.ts";
 import { checkResponses, responseSilenceMs } from "../observe/responses.ts";
 import type { OpenTarget } from "../target.ts";

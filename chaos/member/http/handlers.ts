@@ -11,13 +11,13 @@ import { checksAt, type HealthOptions, health, runChecks } from "../calls/health
 import type { Metrics } from "../metrics/metrics.ts";
 import { commonNameOf } from "../ports/certificate-rules.ts";
 import { etcdVersion, storageVersionOf } from "../version.ts";
+import { hostNameOf, type WebPolicy } from "./browser-guard.ts";
 import type { Profiles } from "./debug-pprof.ts";
 import { createHttpServer, type TakeOver } from "./http-server.ts";
 import { type JsonGatewayOptions, serveJson } from "./json/gateway.ts";
 import { takesStream } from "./json/routes.ts";
 import { webSocketHandler } from "./json/web-socket.ts";
 import { allowsMethod, sendJson, sendPlain, sendText } from "./responses.ts";
-import { hostNameOf, type WebPolicy } from "./web-pages.ts";
 
 interface VersionSource {
   /** undefined until the cluster has set its version. */
@@ -189,7 +189,7 @@ async function answerProbe(
 
 // ---- filters -------------------------------------------------------------------------------------------------
 
-/** Unlike the test of web-pages.ts, the list applies to all clients. */
+/** Unlike the test of browser-guard.ts, the list applies to all clients. */
 function hostAllowed(whitelist: readonly string[], { headers, socket }: IncomingMessage): boolean {
   if (whitelist.length === 0 || whitelist.includes("*") || socket instanceof TLSSocket) return true;
   return whitelist.includes(hostNameOf(headers.host ?? ""));

@@ -4,7 +4,7 @@
  */
 import { createServer, type IncomingMessage, type RequestListener, type Server, type ServerResponse } from "node:http";
 import type { Duplex } from "node:stream";
-import { guardedFromPages, refusalOfPage, type WebPolicy } from "./web-pages.ts";
+import { guardedFromPages, refusalOfPage, type WebPolicy } from "./browser-guard.ts";
 
 export interface HttpLimits {
   /** Time for the headers of a request. */

@@ -29,7 +29,7 @@ import { lastLogLines } from "../../cluster/process/crash-reason.ts";
 import { statusOf } from "../../cluster/process/running-command.ts";
 import type { ProcessEnd } from "../../cluster/process/supervisor.ts";
 import { unsupportedFileText } from "../../drill/disk/unsupported-files.ts";
-import { promiseOf, workOf } from "../../drill/load/promises.ts";
+import { promiseOf, workOf } from "../../drill/load/work-promises.ts";
 import { Cluster, type RunContext } from "../../drill/members/cluster.ts";
 import type { ClusterOptions } from "../../drill/members/cluster-options.ts";
 import type { MemberProcesses } from "../../drill/members/member-processes.ts";

@@ -14,7 +14,7 @@ import { Baseline, type BaselineRun, type Preparation } from "../../../scenarios
 import { faultsAt } from "../../../scenarios/targets/folder/search/faults-at.ts";
 import { baselinesOf, withCommands } from "../../../scenarios/targets/folder/search/plans.ts";
 import { roundsPlanOf } from "../../../scenarios/targets/folder/search/rounds.ts";
-import { testedTooLittle } from "../../../scenarios/verdict/judgement.ts";
+import { testedTooLittle } from "../../../scenarios/verdict/command-verdict.ts";
 import type { RunResult } from "../../../scenarios/verdict/run-result.ts";
 import { ClusterError, OptionError } from "../../cluster/cluster-error.ts";
 import type { Planner } from "../../drill/target.ts";

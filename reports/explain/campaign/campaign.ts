@@ -3,7 +3,7 @@
  */
 
 import { failsAsExpected } from "../../../scenarios/check/expected-violation.ts";
-import { type Judgement, judge, type Work } from "../../../scenarios/verdict/judgement.ts";
+import { type Judgement, judge, type Work } from "../../../scenarios/verdict/command-verdict.ts";
 import { type Counts, sumCounts } from "../../../scenarios/verdict/tally.ts";
 import { amountText, countText } from "../../host/html.ts";
 import { type OfScenario, shownCheckName, shownChecksOf } from "../check-names.ts";

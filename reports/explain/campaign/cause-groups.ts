@@ -5,7 +5,7 @@
 import { entryOf } from "../../../scenarios/check/triggers.ts";
 import { compareText } from "../../../scenarios/history/operations.ts";
 import type { RunCause, RunSummary } from "../../../scenarios/verdict/run-result.ts";
-import { shrunkCauseOf, toldCausesOf } from "../../../scenarios/verdict/signature/causes.ts";
+import { shrunkCauseOf, toldCausesOf } from "../../../scenarios/verdict/signature/signatures.ts";
 import { countOf, isCoreOf, type Traits, traitsOfText } from "../../../scenarios/verdict/signature/traits.ts";
 
 type Run = Pick<RunSummary, "seed" | "causes" | "shrinking">;

@@ -15,7 +15,7 @@ import {
   shrunkCauseOf,
   toldCausesOf,
   withViolationFirst,
-} from "../../../scenarios/verdict/signature/causes.ts";
+} from "../../../scenarios/verdict/signature/signatures.ts";
 import { amountText, countText } from "../../host/html.ts";
 import { type ExplainedSummary, firstViolationOf } from "../explanation.ts";
 import { groupsOfCauses } from "./cause-groups.ts";

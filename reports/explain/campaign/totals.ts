@@ -5,7 +5,7 @@
 
 import { failsAsExpected, passes } from "../../../scenarios/check/expected-violation.ts";
 import { testedNamesOf } from "../../../scenarios/check/verdict.ts";
-import type { CountedRuns } from "../../../scenarios/verdict/judgement.ts";
+import type { CountedRuns } from "../../../scenarios/verdict/command-verdict.ts";
 import type { RunSummary } from "../../../scenarios/verdict/run-result.ts";
 import { type TalliedRun, tallyOfRun } from "../../../scenarios/verdict/run-tally.ts";
 import { type Counts, countsOf, emptyTally, sumCounts, sumTallies } from "../../../scenarios/verdict/tally.ts";

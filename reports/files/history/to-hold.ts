@@ -5,7 +5,7 @@
 import { expectationText } from "../../../scenarios/check/expected-violation.ts";
 import type { CheckResult, VerdictWord } from "../../../scenarios/check/verdict.ts";
 import { isRecord } from "../../../scenarios/shape.ts";
-import { type JudgedRun, judge } from "../../../scenarios/verdict/judgement.ts";
+import { type JudgedRun, judge } from "../../../scenarios/verdict/command-verdict.ts";
 import { verdictOfRun } from "../../../scenarios/verdict/run-verdict.ts";
 import { masked } from "../../host/secrets.ts";
 import { checkHistory, isHistory, linesOfCheck } from "./check-history.ts";

@@ -3,8 +3,8 @@
  */
 import { type Plan, type PlannedCall, type PlannedClient, traitsOfTarget } from "../../plan/plan.ts";
 import { someOf } from "../../random-values.ts";
-import { type Cut, readableParts } from "./best-cuts.ts";
 import type { FailedPlan } from "./failed-plan.ts";
+import { type Cut, readableParts } from "./next-cut.ts";
 import { type Failure, homesOf } from "./plan-parts.ts";
 import { callsOf, sizeOf } from "./shrink-plan.ts";
 

@@ -2,10 +2,10 @@
  * The cuts for plans of etcd. These have no rounds, but they have exercises, and settings that decide when a snapshot is due.
  */
 import type { Plan } from "../../plan/plan.ts";
-import type { Cut } from "./best-cuts.ts";
 import { withNamedExercise, withNeededExercises } from "./exercise-cuts.ts";
 import { type FailedPlan, idsOf, without } from "./failed-plan.ts";
 import { withMadeTargets } from "./made-plan.ts";
+import type { Cut } from "./next-cut.ts";
 import { withoutSpan, withSnapshotsAfter } from "./shrink-plan.ts";
 import { withLaggingMember, withTimedInterrupts } from "./simpler-faults.ts";
 

@@ -9,9 +9,9 @@ import type { HistoryEvent } from "../../history/history.ts";
 import { traitsOfTarget } from "../../plan/plan.ts";
 import { PlanClock } from "../../verdict/plan-clock.ts";
 import type { RunResult } from "../../verdict/run-result.ts";
-import { findingsOf } from "../../verdict/signature/causes.ts";
 import { deviatingMembersOf } from "../../verdict/signature/disagreements.ts";
 import { acknowledgedWritesOf } from "../../verdict/signature/halts.ts";
+import { findingsOf } from "../../verdict/signature/signatures.ts";
 import { eventsOfFaults } from "./made-plan.ts";
 import type { Failure } from "./plan-parts.ts";
 

@@ -4,11 +4,11 @@
 import type { Plan } from "../../plan/plan.ts";
 import { roundsOf } from "../../plan/rounds.ts";
 import { someOf } from "../../random-values.ts";
-import type { Cut, Proposal } from "./best-cuts.ts";
 import { clientCuts } from "./client-cuts.ts";
 import { withNeededExercises } from "./exercise-cuts.ts";
 import { type FailedPlan, idsOf, lateAudits, loadOf, without, withoutAudits } from "./failed-plan.ts";
 import { type LikelyCuts, luck, type Removal } from "./likely-cuts.ts";
+import type { Cut, Proposal } from "./next-cut.ts";
 import { withoutSpan } from "./shrink-plan.ts";
 import { withoutBeginning, withoutIdleTime } from "./time-cuts.ts";
 

@@ -7,9 +7,9 @@
  *         for (const pending of campaign.runsOf(task)) pending.result = await execute(pending.request);
  */
 
-import type { Work } from "../../verdict/judgement.ts";
+import type { Work } from "../../verdict/command-verdict.ts";
 import type { RunResult } from "../../verdict/run-result.ts";
-import { causeOf } from "../../verdict/signature/causes.ts";
+import { causeOf } from "../../verdict/signature/signatures.ts";
 import type { Aim } from "./aim/lessons.ts";
 import { nameOfAim, pairsOf } from "./aim/pairs.ts";
 import type { ProgramFault } from "./faults.ts";

@@ -5,7 +5,7 @@
 import { kindsNamed } from "../../plan/faults/fault-names.ts";
 import type { CountedKind } from "../../plan/faults/kinds.ts";
 import { assertionsCheck } from "../../run/assertions.ts";
-import type { Work } from "../../verdict/judgement.ts";
+import type { Work } from "../../verdict/command-verdict.ts";
 import type { RunResult } from "../../verdict/run-result.ts";
 import type { Untested } from "../../verdict/untested.ts";
 import type { Lessons } from "./aim/lessons.ts";

@@ -14,7 +14,7 @@ import type { Plan } from "../../plan/plan.ts";
 import type { RunResult } from "../../verdict/run-result.ts";
 import { tallyOfHistory } from "../../verdict/run-tally.ts";
 import { faultsCheck, verdictOfRun } from "../../verdict/run-verdict.ts";
-import { causeOf } from "../../verdict/signature/causes.ts";
+import { causeOf } from "../../verdict/signature/signatures.ts";
 import { countsOf, skipText, sumCounts, type Tally } from "../../verdict/tally.ts";
 import { sumUntested, type Untested } from "../../verdict/untested.ts";
 import { isPairName } from "./aim/pairs.ts";

@@ -7,7 +7,7 @@ import { UsageError } from "../../../reports/host/exit-code.ts";
 import { printable } from "../../../scenarios/history/logs/identity.ts";
 import { fileRules, patternOf } from "../../../scenarios/targets/folder/copy/old-or-new.ts";
 import { commandsCheck } from "../../../scenarios/targets/folder/run/command-check.ts";
-import type { Judgement } from "../../../scenarios/verdict/judgement.ts";
+import type { Judgement } from "../../../scenarios/verdict/command-verdict.ts";
 import type { RunResult } from "../../../scenarios/verdict/run-result.ts";
 import { checkCommand } from "../generated/command-words.ts";
 import { foreignProgram } from "../generated/foreign-program.ts";

@@ -14,8 +14,8 @@ import { ownPlaceOf, placesOf } from "../sandbox/escapes.ts";
 import { type Compiler, compileModule, unlessBroken } from "./loader/compile-module.ts";
 import { CompiledFile } from "./loader/compiled-file.ts";
 import { lexCommonJs } from "./loader/libraries.ts";
+import { isTypeScript, ownFilesOf, Surroundings } from "./loader/package-config.ts";
 import { type RequestKind, resolveFile } from "./loader/resolve.ts";
-import { isTypeScript, ownFilesOf, Surroundings } from "./loader/surroundings.ts";
 import { transformInChild } from "./loader/transform.ts";
 
 const programs = new WeakMap<NodeScript, ScriptProgram>();

@@ -13,7 +13,7 @@ import type { Scenario } from "../../../scenarios/plan/scenario.ts";
 import { withdrawalsOfVoidFaults } from "../../../scenarios/run/faults/observed-effect.ts";
 import { whyRefused } from "../../../scenarios/search/fit-plan.ts";
 import { generatePlan } from "../../../scenarios/search/generate/generate-plan.ts";
-import { testedTooLittle } from "../../../scenarios/verdict/judgement.ts";
+import { testedTooLittle } from "../../../scenarios/verdict/command-verdict.ts";
 import type { RunResult } from "../../../scenarios/verdict/run-result.ts";
 import { tallyOfHistory } from "../../../scenarios/verdict/run-tally.ts";
 import { verdictOfRun, withoutChecks } from "../../../scenarios/verdict/run-verdict.ts";

@@ -10,7 +10,7 @@ import { comparesFiles } from "../../../scenarios/targets/folder/folder.ts";
 import { isCrash } from "../../../scenarios/targets/folder/point-fault-table.ts";
 import { withCommands } from "../../../scenarios/targets/folder/search/plans.ts";
 import type { MachineState, Survey } from "../../../scenarios/targets/folder/search/points.ts";
-import { causeOf, findingsOf } from "../../../scenarios/verdict/signature/causes.ts";
+import { causeOf, findingsOf } from "../../../scenarios/verdict/signature/signatures.ts";
 import { doubtsIn } from "../../../scenarios/verdict/untested.ts";
 import type { FinishedTask } from "../pool.ts";
 import type { RunTask } from "../worker.ts";

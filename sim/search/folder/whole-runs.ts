@@ -8,7 +8,7 @@ import { faultsAt } from "../../../scenarios/targets/folder/search/faults-at.ts"
 import { withOnlookersAt } from "../../../scenarios/targets/folder/search/orders.ts";
 import { withCommands } from "../../../scenarios/targets/folder/search/plans.ts";
 import { differentFirst } from "../../../scenarios/targets/folder/search/points.ts";
-import { testedTooLittle } from "../../../scenarios/verdict/judgement.ts";
+import { testedTooLittle } from "../../../scenarios/verdict/command-verdict.ts";
 import type { Untested } from "../../../scenarios/verdict/untested.ts";
 import { effortOf } from "./extent.ts";
 import { type FolderRuns, type Origin, pointsOf, type Runs } from "./folder-runs.ts";

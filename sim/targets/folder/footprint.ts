@@ -7,7 +7,7 @@ import { pagesAround } from "../../../scenarios/disk/pages.ts";
 import { pathsBelow } from "../../../scenarios/disk/tree-image.ts";
 import type { Footprint } from "../../../scenarios/targets/folder/search/points.ts";
 import type { Disk } from "../../machine/disk.ts";
-import type { Look } from "../../machine/looks.ts";
+import type { Look } from "../../machine/disk-looks.ts";
 
 interface Seen {
   readonly names: Set<string>;

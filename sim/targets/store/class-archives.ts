@@ -12,8 +12,8 @@ import type { NativeCommand } from "../../linux/command.ts";
 import { NativeGuest, type Start } from "../../linux/guest.ts";
 import type { Machine } from "../../machine/machine.ts";
 import { sigterm } from "../../machine/process.ts";
-import { keepFile, keptPathOf } from "./kept.ts";
 import { dataDirectory } from "./preparation.ts";
+import { keepFile, keptPathOf } from "./shared-cache.ts";
 
 const fileName = "faultline-classes.jsa";
 /** The virtual times after which the node gets SIGTERM, and by which it must have ended. */

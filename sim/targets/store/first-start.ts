@@ -16,11 +16,11 @@ import { type LoneOutcome, machineWithData, runAlone } from "../../linux/alone.t
 import { firstWallUs } from "../../machine/clock.ts";
 import type { Machine } from "../../machine/machine.ts";
 import { SimRandom } from "../../machine/random.ts";
+import { Remembered } from "./cached-work.ts";
 import { certificatesIn, timeWithin, validityOf } from "./certificates.ts";
-import { keep, kept } from "./kept.ts";
 import { type Commands, type DataFile, dataDirectory, ipOf, type PreparedNode } from "./preparation.ts";
 import { inputsOf, type Programs, startCommands } from "./programs.ts";
-import { Remembered } from "./remembered.ts";
+import { keep, kept } from "./shared-cache.ts";
 
 /** A node whose commands of `initialize` have run. */
 interface InitializedNode extends PreparedNode {

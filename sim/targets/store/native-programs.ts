@@ -12,12 +12,12 @@ import { cacheFolder, hashOf } from "../../go/compile/cache.ts";
 import { namedPathsOf, surroundingsOf } from "../../linux/command.ts";
 import { usedAs } from "../../linux/files/host-files.ts";
 import { processor } from "../../linux/processor/current.ts";
+import type { Derived } from "./cached-work.ts";
 import { archiveClasses } from "./class-archives.ts";
 import { initialized, runOnNode, wallMsFor } from "./first-start.ts";
-import { keptPathOf } from "./kept.ts";
 import type { PreparedNode } from "./preparation.ts";
 import { nativeCommandsOf, type Programs } from "./programs.ts";
-import type { Derived } from "./remembered.ts";
+import { keptPathOf } from "./shared-cache.ts";
 
 /** A server has loaded its libraries after this virtual time. */
 const loadingMs = 500;

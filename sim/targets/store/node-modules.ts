@@ -20,9 +20,9 @@ import {
   compileModule,
   unlessBroken,
 } from "../../node/in-process/loader/compile-module.ts";
+import { isOfPackage, ownFilesOf, Surroundings } from "../../node/in-process/loader/package-config.ts";
 import { RealFiles } from "../../node/in-process/loader/real-node.ts";
 import { isHidden, resolveFile } from "../../node/in-process/loader/resolve.ts";
-import { isOfPackage, ownFilesOf, Surroundings } from "../../node/in-process/loader/surroundings.ts";
 import { transformOnThread } from "../../node/in-process/loader/transform.ts";
 
 const sourceBytesMax = 16 * 2 ** 20;

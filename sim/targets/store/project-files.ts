@@ -9,7 +9,7 @@ import type { HashedFile } from "../../../scenarios/plan/plan.ts";
 import type { Source } from "../../../scenarios/verdict/run-result.ts";
 import { hashOf } from "../../go/compile/cache.ts";
 import { isInstalled, type Project } from "../../linux/files/project.ts";
-import { isCached, stampOf } from "./remembered.ts";
+import { isCached, stampOf } from "./cached-work.ts";
 
 /** By path and stamp. Each run of a search reads the same files. */
 const hashes = new Map<string, string>();

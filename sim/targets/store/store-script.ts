@@ -17,7 +17,7 @@ import type { Source } from "../../../scenarios/verdict/run-result.ts";
 import type { Untested } from "../../../scenarios/verdict/untested.ts";
 import { hashOf } from "../../go/compile/cache.ts";
 import { RemovedFromCache } from "../../go/compile/go/build-error.ts";
-import { keepFile, keptPathOf } from "./kept.ts";
+import { keepFile, keptPathOf } from "./shared-cache.ts";
 
 export interface StoreCode {
   /** As the user typed it, without the settings. */

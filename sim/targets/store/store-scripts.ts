@@ -4,9 +4,9 @@
 
 import { moduleOf, type NodeScript } from "../../../scenarios/targets/store/node-script.ts";
 import { hashOf } from "../../go/compile/cache.ts";
-import { keepFile, keptPathOf } from "./kept.ts";
 import { compileNode, nodeScriptOf } from "./node-modules.ts";
 import type { PreparedNode } from "./preparation.ts";
+import { keepFile, keptPathOf } from "./shared-cache.ts";
 
 /** The scripts for the simulator's own process, by their names in `start`. @throws UsageError */
 export async function scriptsOf(nodes: readonly PreparedNode[]): Promise<Record<string, NodeScript>> {

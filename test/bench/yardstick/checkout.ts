@@ -40,7 +40,7 @@ interface Feedback {
 }
 
 type Product = typeof import("../../../scenarios/run/logs/node-logs.ts") &
-  typeof import("../../../scenarios/verdict/signature/causes.ts") &
+  typeof import("../../../scenarios/verdict/signature/signatures.ts") &
   typeof import("../../../scenarios/search/plan-search.ts") &
   typeof import("../../../sim/targets/guest-targets.ts") &
   typeof import("../../../sim/search/v8-flags.ts") &
@@ -53,7 +53,7 @@ type Product = typeof import("../../../scenarios/run/logs/node-logs.ts") &
 
 const modules = [
   "scenarios/run/logs/node-logs",
-  "scenarios/verdict/signature/causes",
+  "scenarios/verdict/signature/signatures",
   "scenarios/search/branching-search",
   "scenarios/search/plan-search",
   "sim/targets/guest-targets",

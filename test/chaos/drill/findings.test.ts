@@ -6,7 +6,7 @@ import { appendFileSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, expect, onTestFinished, test } from "vitest";
-import { reduce } from "../../../chaos/cli/drill/reduce.ts";
+import { reduce } from "../../../chaos/cli/drill/drilled-world.ts";
 import { MemberLogs } from "../../../chaos/drill/observe/member-logs.ts";
 import { generateDrill } from "../../../chaos/drill/record/drill-plans.ts";
 import { searchScenarios } from "../../../scenarios/catalog/topics/index.ts";

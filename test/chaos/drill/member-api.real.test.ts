@@ -5,7 +5,7 @@ import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import { expect, onTestFinished, test } from "vitest";
 import { linkTo } from "../../../chaos/drill/exercise/member-link.ts";
-import { promiseOf } from "../../../chaos/drill/load/promises.ts";
+import { promiseOf } from "../../../chaos/drill/load/work-promises.ts";
 import { seededRandom } from "../../../chaos/member/random.ts";
 import { MemberApi, sessionOf } from "../../../scenarios/targets/etcd/exercise/story/member-api.ts";
 import { CallFailed } from "../../../scenarios/targets/etcd/exercise/story/outcomes.ts";

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { promiseOf } from "../../../chaos/drill/load/promises.ts";
+import { promiseOf } from "../../../chaos/drill/load/work-promises.ts";
 import { Auth } from "../../../core/wire/gen/etcdserverpb/rpc_pb.ts";
 import { atOnce, waitFor } from "../../../scenarios/run/work.ts";
 import { withAuthentication } from "../../../scenarios/targets/etcd/exercise/authentication.ts";

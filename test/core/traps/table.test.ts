@@ -29,7 +29,9 @@ const testsByFile: { readonly [file: string]: readonly (readonly [trap: number, 
     [17, "signed by the world have the auth revision of their creation"],
     [17, "are lost when a member restarts, but only on that member"],
   ],
-  "core/auth/rights.test.ts": [[17, "covers a request across the border of two adjacent intervals, but not across a gap"]],
+  "core/auth/rights.test.ts": [
+    [17, "covers a request across the border of two adjacent intervals, but not across a gap"],
+  ],
   "chaos/member/call-bridge.test.ts": [
     [9, "a watch continues after the client's half-close and ends when the client disconnects"],
     [9, "a half-closed keep-alive stream ends with OK after its last answer"],

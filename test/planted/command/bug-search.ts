@@ -6,7 +6,7 @@ import { mkdirSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import type { AnyPlan } from "../../../scenarios/plan/any-plan.ts";
 import { serialisePlan } from "../../../scenarios/plan/plan-format.ts";
-import { causeOf } from "../../../scenarios/verdict/signature/causes.ts";
+import { causeOf } from "../../../scenarios/verdict/signature/signatures.ts";
 import { scopes } from "../../../sim/scopes/scopes.ts";
 import { type RunTask, runOnCore } from "../../../sim/search/worker.ts";
 import type { BugReport, ExhaustiveResult } from "./bugs-report.ts";

@@ -7,7 +7,7 @@ import { judgeCampaign } from "../../../reports/explain/campaign/campaign.ts";
 import { writeCampaign } from "../../../reports/files/campaign.ts";
 import { explainedSummaryOf, RunDirectory, summaryOf, writeShrunk } from "../../../reports/files/run-directory.ts";
 import { pageOf } from "../../../reports/page/page.ts";
-import { focusedOn } from "../../../scenarios/verdict/signature/causes.ts";
+import { focusedOn } from "../../../scenarios/verdict/signature/signatures.ts";
 import { temporaryFolder } from "../../kit/temporary-folder.ts";
 import { syntheticRun } from "../synthetic.ts";
 

@@ -9,7 +9,7 @@ import { causeAnchor } from "../../../reports/page/cause-sections.ts";
 import { pageOf } from "../../../reports/page/page.ts";
 import { resultOf } from "../../../scenarios/check/verdict.ts";
 import { crashViolation } from "../../../scenarios/run/logs/crash-log.ts";
-import { findingsOf } from "../../../scenarios/verdict/signature/causes.ts";
+import { findingsOf } from "../../../scenarios/verdict/signature/signatures.ts";
 import { syntheticRun } from "../synthetic.ts";
 
 const stackOf = (...lines: readonly string[]) =>

@@ -10,7 +10,7 @@ import type { HistoryEvent, Operation, OperationAnswer } from "../../../scenario
 import { unreported } from "../../../scenarios/history/operations.ts";
 import { FinalSession } from "../../../scenarios/run/session/final.ts";
 import { Recorder } from "../../../scenarios/run/session/recorder.ts";
-import { findingsOf } from "../../../scenarios/verdict/signature/causes.ts";
+import { findingsOf } from "../../../scenarios/verdict/signature/signatures.ts";
 import type { ListPromises } from "../../../scenarios/workloads/lists/calls.ts";
 
 type End = OperationAnswer | "failed" | "unknown";

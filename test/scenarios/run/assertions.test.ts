@@ -4,8 +4,8 @@
 
 import { expect, test } from "vitest";
 import { type Assertion, Assertions, assertionIn } from "../../../scenarios/run/assertions.ts";
-import { judge } from "../../../scenarios/verdict/judgement.ts";
-import { symptomsOf } from "../../../scenarios/verdict/signature/causes.ts";
+import { judge } from "../../../scenarios/verdict/command-verdict.ts";
+import { symptomsOf } from "../../../scenarios/verdict/signature/signatures.ts";
 
 /** In the order in which Go prints the fields. */
 const broken: Assertion = {

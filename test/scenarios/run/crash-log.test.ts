@@ -6,7 +6,7 @@ import { resultOf } from "../../../scenarios/check/verdict.ts";
 import { identityOf } from "../../../scenarios/history/logs/identity.ts";
 import { statusOfCommand } from "../../../scenarios/run/exit.ts";
 import { crashReasonIn, crashViolation, isRuntimeError } from "../../../scenarios/run/logs/crash-log.ts";
-import { findingsOf } from "../../../scenarios/verdict/signature/causes.ts";
+import { findingsOf } from "../../../scenarios/verdict/signature/signatures.ts";
 import { loggers, type Run, runs, runtimes } from "../history/logs/loggers.ts";
 
 function findingOf(log: readonly string[], code = 1) {

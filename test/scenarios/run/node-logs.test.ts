@@ -13,7 +13,7 @@ import { crashViolation } from "../../../scenarios/run/logs/crash-log.ts";
 import { News } from "../../../scenarios/run/logs/news.ts";
 import { NodeLogs } from "../../../scenarios/run/logs/node-logs.ts";
 import type { ExitReason } from "../../../scenarios/run/process-exit.ts";
-import { findingsOf, sameBugIn, toldCausesOf } from "../../../scenarios/verdict/signature/causes.ts";
+import { findingsOf, sameBugIn, toldCausesOf } from "../../../scenarios/verdict/signature/signatures.ts";
 import { Recorder } from "../check/history-kit.ts";
 import { listedRun } from "../verdict/listed-run.ts";
 import { judgedBy } from "./judged-events.ts";

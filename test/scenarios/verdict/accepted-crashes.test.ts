@@ -10,7 +10,7 @@ import { resultOf } from "../../../scenarios/check/verdict.ts";
 import { serialisePlan } from "../../../scenarios/plan/plan-format.ts";
 import { type Exit, statusOfCommand } from "../../../scenarios/run/exit.ts";
 import { crashViolation } from "../../../scenarios/run/logs/crash-log.ts";
-import { type Finding, findingsOf } from "../../../scenarios/verdict/signature/causes.ts";
+import { type Finding, findingsOf } from "../../../scenarios/verdict/signature/signatures.ts";
 import { temporaryFolder } from "../../kit/temporary-folder.ts";
 import { quietPlan } from "../../sim/scopes/cluster/quiet-plan.ts";
 import { recordedLog } from "../history/logs/recorded.ts";

@@ -22,7 +22,7 @@ import { programFaultMeanings } from "../../../scenarios/targets/client/faults.t
 import type { StoreFacts } from "../../../scenarios/targets/store/facts.ts";
 import { possibilitiesOfStore } from "../../../scenarios/targets/store/search/repertoire.ts";
 import { type Account, accountOfRun } from "../../../scenarios/verdict/account.ts";
-import { judge } from "../../../scenarios/verdict/judgement.ts";
+import { judge } from "../../../scenarios/verdict/command-verdict.ts";
 import { tallyOfHistory } from "../../../scenarios/verdict/run-tally.ts";
 import { emptyTally } from "../../../scenarios/verdict/tally.ts";
 import { untestedIn } from "../../../scenarios/verdict/untested.ts";

@@ -21,7 +21,7 @@ import {
   findingsOf,
   focusedOn,
   toldCausesOf,
-} from "../../../scenarios/verdict/signature/causes.ts";
+} from "../../../scenarios/verdict/signature/signatures.ts";
 import { syntheticRun } from "../../reports/synthetic.ts";
 import { quietPlan } from "../../sim/scopes/cluster/quiet-plan.ts";
 

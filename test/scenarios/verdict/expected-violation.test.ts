@@ -6,9 +6,9 @@ import { describe, expect, test } from "vitest";
 import { jsonOfRun } from "../../../reports/explain/verdict.ts";
 import { missingViolations, withExpectedViolation } from "../../../scenarios/check/expected-violation.ts";
 import type { CheckResult } from "../../../scenarios/check/verdict.ts";
-import { judge } from "../../../scenarios/verdict/judgement.ts";
+import { judge } from "../../../scenarios/verdict/command-verdict.ts";
 import { verdictOfRun } from "../../../scenarios/verdict/run-verdict.ts";
-import { causeOf } from "../../../scenarios/verdict/signature/causes.ts";
+import { causeOf } from "../../../scenarios/verdict/signature/signatures.ts";
 import { upgradedRun } from "../../../scenarios/verdict/upgrade-run.ts";
 
 const check = (name: string, verdict: CheckResult["verdict"]): CheckResult => {

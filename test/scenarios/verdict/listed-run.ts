@@ -3,7 +3,7 @@
  */
 import { expect } from "vitest";
 import type { ListedRun } from "../../../reports/explain/campaign/causes.ts";
-import { focusedOn, shrunkEvidenceOf } from "../../../scenarios/verdict/signature/causes.ts";
+import { focusedOn, shrunkEvidenceOf } from "../../../scenarios/verdict/signature/signatures.ts";
 import type { CheckedRun } from "../../../scenarios/verdict/signature/store-findings.ts";
 
 interface Listing {

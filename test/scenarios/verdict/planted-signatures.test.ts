@@ -6,7 +6,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { brotliDecompressSync } from "node:zlib";
 import { expect, test } from "vitest";
-import { findingsOf } from "../../../scenarios/verdict/signature/causes.ts";
+import { findingsOf } from "../../../scenarios/verdict/signature/signatures.ts";
 
 const signatures = {
   "applied-index-left-behind": [

@@ -9,7 +9,7 @@ import { KnownFailures } from "../../../reports/files/known-failures.ts";
 import { type CheckResult, resultOf } from "../../../scenarios/check/verdict.ts";
 import { serialisePlan } from "../../../scenarios/plan/plan-format.ts";
 import { crashViolation } from "../../../scenarios/run/logs/crash-log.ts";
-import { findingsOf, recordableCausesOf } from "../../../scenarios/verdict/signature/causes.ts";
+import { findingsOf, recordableCausesOf } from "../../../scenarios/verdict/signature/signatures.ts";
 import { temporaryFolder } from "../../kit/temporary-folder.ts";
 import { quietPlan } from "../../sim/scopes/cluster/quiet-plan.ts";
 

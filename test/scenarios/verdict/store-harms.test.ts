@@ -18,8 +18,8 @@ import type { HistoryEvent, Operation, OperationAnswer } from "../../../scenario
 import { unreported } from "../../../scenarios/history/operations.ts";
 import { at } from "../../../scenarios/plan/faults/timeline.ts";
 import { serialisePlan } from "../../../scenarios/plan/plan-format.ts";
-import { judge } from "../../../scenarios/verdict/judgement.ts";
-import { findingsOf, sameBugIn } from "../../../scenarios/verdict/signature/causes.ts";
+import { judge } from "../../../scenarios/verdict/command-verdict.ts";
+import { findingsOf, sameBugIn } from "../../../scenarios/verdict/signature/signatures.ts";
 import { temporaryFolder } from "../../kit/temporary-folder.ts";
 import { quietPlan } from "../../sim/scopes/cluster/quiet-plan.ts";
 import { causeMistakesOf } from "../../worlds/true-lines.ts";

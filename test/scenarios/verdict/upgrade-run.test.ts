@@ -3,7 +3,7 @@
  */
 import { expect, test } from "vitest";
 import { resultOf, type Violation } from "../../../scenarios/check/verdict.ts";
-import { causeOf } from "../../../scenarios/verdict/signature/causes.ts";
+import { causeOf } from "../../../scenarios/verdict/signature/signatures.ts";
 import { upgradedRun } from "../../../scenarios/verdict/upgrade-run.ts";
 
 const runWith = (violation: Pick<Violation, "rule" | "text"> & Partial<Violation>) => ({

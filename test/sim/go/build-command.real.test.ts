@@ -4,7 +4,7 @@
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
-import { symptomsOf } from "../../../scenarios/verdict/signature/causes.ts";
+import { symptomsOf } from "../../../scenarios/verdict/signature/signatures.ts";
 import { cacheFolder } from "../../../sim/go/compile/cache.ts";
 import { temporaryFolder } from "../../kit/temporary-folder.ts";
 import { assertingProgram, brokenInProgram, buildIn, runBuild, sdk } from "./commands.ts";

@@ -5,7 +5,7 @@ import { execFileSync } from "node:child_process";
 import { cpSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
-import { causeOf } from "../../../scenarios/verdict/signature/causes.ts";
+import { causeOf } from "../../../scenarios/verdict/signature/signatures.ts";
 import { buildNativeCommand } from "../../../sim/go/compile/build-command.ts";
 import { newestGo } from "../../../sim/go/compile/go/go-releases.ts";
 import { guestOfTarget } from "../../../sim/targets/guest-targets.ts";

@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { usedAs } from "../../../sim/linux/files/host-files.ts";
 import { Project } from "../../../sim/linux/files/project.ts";
-import { Remembered } from "../../../sim/targets/store/remembered.ts";
+import { Remembered } from "../../../sim/targets/store/cached-work.ts";
 import { Repetition } from "../../../sim/world/repetition.ts";
 import { temporaryFolder } from "../../kit/temporary-folder.ts";
 

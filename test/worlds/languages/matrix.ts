@@ -10,7 +10,7 @@ import { afterAll, expect, type TestContext, test } from "vitest";
 import { at } from "../../../scenarios/plan/faults/timeline.ts";
 import { serialisePlan } from "../../../scenarios/plan/plan-format.ts";
 import type { RunResult } from "../../../scenarios/verdict/run-result.ts";
-import { findingsOf } from "../../../scenarios/verdict/signature/causes.ts";
+import { findingsOf } from "../../../scenarios/verdict/signature/signatures.ts";
 import { guestScope } from "../../../sim/targets/scope.ts";
 import { drillPlanOf } from "../../chaos/drill/drill-plan.ts";
 import { drill } from "../../chaos/targets/store/store-files.ts";

@@ -20,7 +20,7 @@ import { type End, killedBy } from "../../../../scenarios/run/process-ends.ts";
 import { Signal, type Work } from "../../../../scenarios/run/work.ts";
 import { ClusterError } from "../../../cluster/cluster-error.ts";
 import type { ProcessState } from "../../../cluster/process/supervisor.ts";
-import { workOf } from "../../../drill/load/promises.ts";
+import { workOf } from "../../../drill/load/work-promises.ts";
 import { CommandError } from "../control/node-commands.ts";
 import { damages } from "../file/damages.ts";
 import { nodeFaultsOf, type Place } from "../file/fault-rows.ts";

@@ -9,7 +9,7 @@ import { foreignMachines } from "../../../../scenarios/run/faults/foreign-machin
 import { type Link, linksBetween, type Machines } from "../../../../scenarios/run/faults/machines.ts";
 import { killedBy } from "../../../../scenarios/run/process-ends.ts";
 import { atOnce, computed, ready } from "../../../../scenarios/run/work.ts";
-import { workOf } from "../../../drill/load/promises.ts";
+import { workOf } from "../../../drill/load/work-promises.ts";
 import { type CommandName, damages, shapeOf } from "../file/damages.ts";
 import type { Place } from "../file/fault-rows.ts";
 import type { NodeFault } from "../file/node-fault.ts";

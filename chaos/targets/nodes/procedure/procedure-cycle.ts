@@ -8,7 +8,7 @@ import type { FaultResult } from "../../../../scenarios/run/faults/fault-effect.
 import type { FaultCycle } from "../../../../scenarios/run/faults/machines.ts";
 import { atOnce, ready, Signal, type Work } from "../../../../scenarios/run/work.ts";
 import { ClusterError } from "../../../cluster/cluster-error.ts";
-import { workOf } from "../../../drill/load/promises.ts";
+import { workOf } from "../../../drill/load/work-promises.ts";
 import type { ClusterTests } from "../cluster-state/cluster-tests.ts";
 import { awaitedIn } from "../cluster-state/comparison.ts";
 import { isFailure, type Survey } from "../cluster-state/survey.ts";

@@ -6,9 +6,9 @@ import { destructions, type PlannedCommands } from "../../../plan/folder-plan.ts
 import { commandsIn, type Plan } from "../../../plan/plan.ts";
 import { assertionsCheck } from "../../../run/assertions.ts";
 import { hasExceededBudget } from "../../../run/budget/excess.ts";
-import { testedTooLittle } from "../../../verdict/judgement.ts";
+import { testedTooLittle } from "../../../verdict/command-verdict.ts";
 import type { RunResult } from "../../../verdict/run-result.ts";
-import { causeOf } from "../../../verdict/signature/causes.ts";
+import { causeOf } from "../../../verdict/signature/signatures.ts";
 import { isExcepted } from "../except.ts";
 import { finalChecksOf, hasOnlySuite, type TestFolder } from "../folder.ts";
 import { historyCheck } from "../history/history-check.ts";

@@ -22,7 +22,7 @@ import {
   withoutTsconfig,
 } from "../../../../scenarios/targets/store/node-script.ts";
 import { parse } from "./libraries.ts";
-import { isOfPackage, isTypeScript, type Surroundings } from "./surroundings.ts";
+import { isOfPackage, isTypeScript, type Surroundings } from "./package-config.ts";
 import type { Transform, TransformOrder } from "./transform.ts";
 
 /** What `compileModule` needs beside the file. */

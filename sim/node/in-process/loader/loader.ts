@@ -23,8 +23,8 @@ import {
   moduleOfBuild,
   moduleOfNode,
 } from "./foreign-module.ts";
+import { isOfPackage, upwardsFrom } from "./package-config.ts";
 import { isHidden, type RequestKind, withoutQuery } from "./resolve.ts";
-import { isOfPackage, upwardsFrom } from "./surroundings.ts";
 
 /** What a loader is made of. */
 export interface LoaderParts {

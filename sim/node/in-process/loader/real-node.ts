@@ -9,8 +9,8 @@ import { fileURLToPath, pathToFileURL } from "node:url";
 import type { NodeModule, NodeScript } from "../../../../scenarios/targets/store/node-script.ts";
 import { bodyNames, type CompiledModule, type Compiler, compileModule, unlessBroken } from "./compile-module.ts";
 import { checkAttributes, moduleOfBuild } from "./foreign-module.ts";
+import { isTypeScript, Surroundings } from "./package-config.ts";
 import { type RequestKind, resolveFile, withoutQuery } from "./resolve.ts";
-import { isTypeScript, Surroundings } from "./surroundings.ts";
 import { type Transform, transformInChild } from "./transform.ts";
 
 /** What a real process needs of a `NodeScript`. It is plain data. */

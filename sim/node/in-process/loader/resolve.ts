@@ -10,7 +10,7 @@ import { dirname, isAbsolute, join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import { accelerators, packageNameOf } from "../../../../scenarios/targets/store/package-names.ts";
 import { packageMaps } from "./libraries.ts";
-import { isOfPackage, isTypeScript, type Manifest, packageFoldersOf, type Surroundings } from "./surroundings.ts";
+import { isOfPackage, isTypeScript, type Manifest, packageFoldersOf, type Surroundings } from "./package-config.ts";
 
 /** How a module asks for another. A package may have one file for each. */
 export type RequestKind = "import" | "require";

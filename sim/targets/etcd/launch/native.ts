@@ -8,7 +8,7 @@ import { BuildError } from "../../../go/compile/go/build-error.ts";
 import { type LoneOutcome, machineWithData, runAlone } from "../../../linux/alone.ts";
 import type { NativeCommand } from "../../../linux/command.ts";
 import { NativeGuest } from "../../../linux/guest.ts";
-import { keep, kept } from "../../store/kept.ts";
+import { keep, kept } from "../../store/shared-cache.ts";
 import type { Launcher } from "./launcher.ts";
 
 /** A member has loaded all its code, or has printed its version, after this virtual time. */

@@ -12,7 +12,7 @@ import { machineWithData } from "../../../linux/alone.ts";
 import type { NativeCommand } from "../../../linux/command.ts";
 import { NativeGuest, type Start } from "../../../linux/guest.ts";
 import { processor } from "../../../linux/processor/current.ts";
-import { keep, keepFile, kept, keptPathOf } from "../../store/kept.ts";
+import { keep, keepFile, kept, keptPathOf } from "../../store/shared-cache.ts";
 import { runBriefly, withFlags } from "./native.ts";
 import { packageTree } from "./package-tree.ts";
 

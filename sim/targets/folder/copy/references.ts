@@ -11,7 +11,7 @@ import { withCommands } from "../../../../scenarios/targets/folder/search/plans.
 import { hashOf } from "../../../go/compile/cache.ts";
 import { BuildError } from "../../../go/compile/go/build-error.ts";
 import { nsPerMs } from "../../../machine/timeline.ts";
-import { keep, kept } from "../../store/kept.ts";
+import { keep, kept } from "../../store/shared-cache.ts";
 import type { CopyParts, Recording } from "./guest-copy.ts";
 import type { RealFiles } from "./real-files.ts";
 import { searchOf } from "./sources.ts";

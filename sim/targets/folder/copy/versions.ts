@@ -11,7 +11,7 @@ import type { LowerEntry } from "../../../../scenarios/disk/lower-node.ts";
 import { lowerBytesOf, untouchedNamesOf } from "../../../../scenarios/disk/overlay.ts";
 import type { Changes, Exemption, Version } from "../../../../scenarios/targets/folder/copy/reference.ts";
 import type { Disk } from "../../../machine/disk.ts";
-import type { Looks } from "../../../machine/looks.ts";
+import type { Looks } from "../../../machine/disk-looks.ts";
 import { ignoredIn } from "./ignored.ts";
 import { cacheMarkers, type Role, type Scope } from "./scope.ts";
 

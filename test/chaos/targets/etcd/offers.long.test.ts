@@ -11,7 +11,7 @@ import { settingsOf } from "../../../../chaos/cluster/settings.ts";
 import { startCluster } from "../../../../chaos/cluster/start-cluster.ts";
 import { realHost } from "../../../../chaos/drill/exercise/drill-exercises.ts";
 import { linkTo } from "../../../../chaos/drill/exercise/member-link.ts";
-import { promiseOf } from "../../../../chaos/drill/load/promises.ts";
+import { promiseOf } from "../../../../chaos/drill/load/work-promises.ts";
 import { serviceDefinitions } from "../../../../chaos/member/calls/service-definitions.ts";
 import { flagTable } from "../../../../chaos/member/flags/flag-table.ts";
 import { jsonRoutes } from "../../../../chaos/member/http/json/routes.ts";

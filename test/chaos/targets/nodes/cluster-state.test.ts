@@ -15,7 +15,7 @@ import { harmOfRule } from "../../../../reports/explain/rule-names.ts";
 import { checkHistory } from "../../../../reports/files/history/check-history.ts";
 import { resultOf, violationBy } from "../../../../scenarios/check/verdict.ts";
 import type { HistoryEvent } from "../../../../scenarios/history/history.ts";
-import { findingsOf } from "../../../../scenarios/verdict/signature/causes.ts";
+import { findingsOf } from "../../../../scenarios/verdict/signature/signatures.ts";
 import { temporaryFolder } from "../../../kit/temporary-folder.ts";
 import { kv, Recorder } from "../../../scenarios/check/history-kit.ts";
 

@@ -5,7 +5,7 @@ import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { ClusterError } from "../../../../chaos/cluster/cluster-error.ts";
-import { promiseOf } from "../../../../chaos/drill/load/promises.ts";
+import { promiseOf } from "../../../../chaos/drill/load/work-promises.ts";
 import { seededRandom } from "../../../../chaos/member/random.ts";
 import { NodeControl } from "../../../../chaos/targets/nodes/control/node-control.ts";
 import { NodeProcess } from "../../../../chaos/targets/nodes/cycle/node-process.ts";

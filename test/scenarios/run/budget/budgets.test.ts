@@ -8,8 +8,8 @@ import { Budgets } from "../../../../scenarios/run/budget/budgets.ts";
 import { excessOf, repeatedLine, resultsOfExcess } from "../../../../scenarios/run/budget/excess.ts";
 import { readSettings } from "../../../../scenarios/targets/folder/settings.ts";
 import { contractFields } from "../../../../scenarios/targets/store/contract.ts";
-import { judge } from "../../../../scenarios/verdict/judgement.ts";
-import { causeOf } from "../../../../scenarios/verdict/signature/causes.ts";
+import { judge } from "../../../../scenarios/verdict/command-verdict.ts";
+import { causeOf } from "../../../../scenarios/verdict/signature/signatures.ts";
 
 function cluster() {
   const clock = { nowMs: 0 };

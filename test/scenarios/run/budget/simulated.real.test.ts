@@ -5,7 +5,7 @@
 import assert from "node:assert";
 import { describe, expect, test } from "vitest";
 import { commandsIn } from "../../../../scenarios/plan/plan.ts";
-import { symptomsOf } from "../../../../scenarios/verdict/signature/causes.ts";
+import { symptomsOf } from "../../../../scenarios/verdict/signature/signatures.ts";
 import { guestOfTarget } from "../../../../sim/targets/guest-targets.ts";
 import { guestScope } from "../../../../sim/targets/scope.ts";
 import { subjectOf } from "../../../../sim/targets/subject-of.ts";

@@ -12,7 +12,7 @@ import { Progress } from "../../../../reports/host/command.ts";
 import { resultOf } from "../../../../scenarios/check/verdict.ts";
 import type { Plan } from "../../../../scenarios/plan/plan.ts";
 import type { RunResult } from "../../../../scenarios/verdict/run-result.ts";
-import { focusedOn } from "../../../../scenarios/verdict/signature/causes.ts";
+import { focusedOn } from "../../../../scenarios/verdict/signature/signatures.ts";
 import { explainRun } from "../../../../sim/cli/write-run-command.ts";
 import { defaultMode } from "../../../../sim/scopes/scope.ts";
 import { runDrill, tryAsDrill } from "../../../../sim/search/try-as-drill.ts";

@@ -8,7 +8,7 @@ import { rewordedLog } from "../../../../reports/explain/history/shown-history.t
 import type { Trigger } from "../../../../scenarios/check/triggers.ts";
 import { resultOf, type VerdictWord } from "../../../../scenarios/check/verdict.ts";
 import { errorBeforeNotices } from "../../../../scenarios/targets/folder/run/complaints.ts";
-import type { JudgedRun } from "../../../../scenarios/verdict/judgement.ts";
+import type { JudgedRun } from "../../../../scenarios/verdict/command-verdict.ts";
 import type { StoryStep } from "../../../../scenarios/verdict/run-result.ts";
 import { linesOfDamage } from "../../../../sim/cli/crash/messages.ts";
 import { Extent } from "../../../../sim/search/folder/extent.ts";

@@ -4,8 +4,8 @@
 
 import assert from "node:assert";
 import type { Plan } from "../../../../scenarios/plan/plan.ts";
-import { judge } from "../../../../scenarios/verdict/judgement.ts";
-import { findingsOf } from "../../../../scenarios/verdict/signature/causes.ts";
+import { judge } from "../../../../scenarios/verdict/command-verdict.ts";
+import { findingsOf } from "../../../../scenarios/verdict/signature/signatures.ts";
 import { defaultMode } from "../../../../sim/scopes/scope.ts";
 import type { PointSearchOptions } from "../../../../sim/search/folder/folder-runs.ts";
 import { PointSearch } from "../../../../sim/search/point-search.ts";

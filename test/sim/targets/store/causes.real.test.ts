@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { describe, expect, test } from "vitest";
 import type { PlannedFault } from "../../../../scenarios/plan/faults/faults.ts";
 import { at } from "../../../../scenarios/plan/faults/timeline.ts";
-import { findingsOf } from "../../../../scenarios/verdict/signature/causes.ts";
+import { findingsOf } from "../../../../scenarios/verdict/signature/signatures.ts";
 import { guestOfTarget } from "../../../../sim/targets/guest-targets.ts";
 import { guestScope } from "../../../../sim/targets/scope.ts";
 import { subjectOf } from "../../../../sim/targets/subject-of.ts";

@@ -1,6 +1,6 @@
 import type { DescMethod } from "@bufbuild/protobuf";
 import { expect, test } from "vitest";
-import { promiseOf } from "../../../../../chaos/drill/load/promises.ts";
+import { promiseOf } from "../../../../../chaos/drill/load/work-promises.ts";
 import { Auth, Cluster, KV, Lease, Maintenance, Watch } from "../../../../../core/wire/gen/etcdserverpb/rpc_pb.ts";
 import { Election } from "../../../../../core/wire/gen/v3electionpb/election_pb.ts";
 import { Lock } from "../../../../../core/wire/gen/v3lockpb/lock_pb.ts";

@@ -3,7 +3,7 @@
  */
 import { expect, test, vi } from "vitest";
 import { realHost } from "../../../../../chaos/drill/exercise/drill-exercises.ts";
-import { promiseOf } from "../../../../../chaos/drill/load/promises.ts";
+import { promiseOf } from "../../../../../chaos/drill/load/work-promises.ts";
 import { atOnce } from "../../../../../scenarios/run/work.ts";
 import { ExerciseRun } from "../../../../../scenarios/targets/etcd/exercise/exercise-run.ts";
 import { SimRandom } from "../../../../../sim/machine/random.ts";

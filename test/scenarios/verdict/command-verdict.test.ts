@@ -7,7 +7,7 @@ import { type CampaignRuns, judgeCampaign } from "../../../reports/explain/campa
 import { markdownOf } from "../../../reports/explain/campaign/ci-texts.ts";
 import { RunCounter } from "../../../reports/explain/campaign/totals.ts";
 import { exitCodeOfJudgement } from "../../../reports/explain/verdict.ts";
-import { junitOfCampaign } from "../../../reports/page/junit.ts";
+import { junitOfCampaign } from "../../../reports/files/junit.ts";
 import { overviewOf } from "../../../reports/page/overview.ts";
 import { checkFlags } from "../../../scenarios/check/flags.ts";
 import {

@@ -9,7 +9,7 @@ import { unreachable } from "../../../core/index.ts";
 import type { Source } from "../../../scenarios/verdict/run-result.ts";
 import { cacheFolder, hashOf } from "../../go/compile/cache.ts";
 import { unlessRefused } from "../../linux/files/host-files.ts";
-import { keep, kept } from "./kept.ts";
+import { keep, kept } from "./shared-cache.ts";
 
 /** A result, and the files on which it depends. */
 export interface Derived<Value> {

@@ -13,7 +13,7 @@ import { type CheckResult, hasEvidence } from "../../scenarios/check/verdict.ts"
 import { testedOf, testedText } from "../../scenarios/history/tested.ts";
 import { messageOfTest } from "../../scenarios/targets/client/go/go-tests.ts";
 import { accountOfRun } from "../../scenarios/verdict/account.ts";
-import { knownCausesOf, type Problem } from "../../scenarios/verdict/judgement.ts";
+import { knownCausesOf, type Problem } from "../../scenarios/verdict/command-verdict.ts";
 import type { RunSummary, TestResult } from "../../scenarios/verdict/run-result.ts";
 import type { Untested } from "../../scenarios/verdict/untested.ts";
 import { toolVersion } from "../../scenarios/version.ts";

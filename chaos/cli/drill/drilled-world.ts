@@ -19,7 +19,7 @@ import { shrinkSlowPlan, sizeOf as sizeOfLoad } from "../../../scenarios/search/
 import { SmallestPlan } from "../../../scenarios/search/shrink/smallest-plan.ts";
 import { shrinkFolderPlan, sizeOfFolderPlan } from "../../../scenarios/targets/folder/search/plans.ts";
 import type { RunResult } from "../../../scenarios/verdict/run-result.ts";
-import { focusedOn } from "../../../scenarios/verdict/signature/causes.ts";
+import { focusedOn } from "../../../scenarios/verdict/signature/signatures.ts";
 import { type DrillOptions, drillOne, repeatCommandOf } from "../../drill/record/drill-plans.ts";
 
 const sizeOf = (plan: Plan): number =>

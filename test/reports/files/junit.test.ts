@@ -3,10 +3,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
 import { judgeCampaign } from "../../../reports/explain/campaign/campaign.ts";
+import { junitOf, junitOfCampaign } from "../../../reports/files/junit.ts";
 import { readRun } from "../../../reports/files/read-run.ts";
 import { RunDirectory, summaryOf } from "../../../reports/files/run-directory.ts";
 import { escapeXml } from "../../../reports/host/html.ts";
-import { junitOf, junitOfCampaign } from "../../../reports/page/junit.ts";
 import { quoteBytes } from "../../../scenarios/history/operation-text.ts";
 import { syntheticRun } from "../synthetic.ts";
 
