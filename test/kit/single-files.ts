@@ -21,7 +21,7 @@ export function filesMatching(filters: readonly string[]): string[] {
     const files = matching.filter((path) => !path.endsWith(".long.test.ts"));
     if (files.length > 0) return files;
     if (matching.length > 0) throw new Error(`${filter} is a long test; run npm run test:long -- ${filter}`);
-    throw new Error(`no test file has ${filter} in its path; CONTRIBUTING.md lists the tests of each feature`);
+    throw new Error(`no test file has ${filter} in its path; the tests have the folders of the source`);
   });
 }
 

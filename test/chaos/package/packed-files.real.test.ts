@@ -220,7 +220,7 @@ test.each([
   ["--no-experimental-require-module", "-e", 'require("faultline")'],
 ])("a copy that was not built says so, and names the remedy: %s %s", async (...args) => {
   const cwd = temporaryFolder({ "package.json": JSON.stringify(manifest) });
-  cpSync(join(root, "entry"), join(cwd, "entry"), { recursive: true });
+  cpSync(join(root, "chaos/package"), join(cwd, "chaos/package"), { recursive: true });
   await expect(promisify(execFile)(process.execPath, args, { cwd })).rejects.toThrow(
     /was.not.built.*install.(?:the|its).packed.file/,
   );
