@@ -1,16 +1,33 @@
 /*
- * Finds programs: the command of this package, and those that are installed on this machine.
+ * Finds programs: the compiled files of this package, and those that are installed on this machine.
  */
 
-import { delimiter, join, resolve } from "node:path";
+import { existsSync } from "node:fs";
+import { delimiter, dirname, join, resolve } from "node:path";
+import { fileURLToPath } from "node:url";
+import { bundledPrograms, isCurrent } from "../../reports/host/bundles.ts";
 import { isExecutable } from "../../reports/host/paths.ts";
-import { compiledFile } from "../../reports/host/program-files.ts";
 import type { Command } from "./link/links.ts";
 
 export const faultlineCommand = (...args: readonly string[]): Command => ({
   command: process.execPath,
   args: [compiledFile("faultline.js"), ...args],
 });
+
+export type ProgramName = keyof typeof bundledPrograms;
+
+/** The file of a program that runs as a thread or process of its own: its bundle, unless that is outdated. */
+export const programFile = (name: ProgramName): string =>
+  compiledFile(isCurrent("real") ? `bundles/${name}.js` : `${bundledPrograms[name]}.js`);
+
+/** The path of a file in `dist/`. It is the same whether this module runs as source, compiled or in a bundle. */
+export function compiledFile(path: string): string {
+  let root = dirname(fileURLToPath(import.meta.url));
+  while (!existsSync(join(root, "package.json")) && root !== dirname(root)) root = dirname(root);
+  const file = join(root, "dist", path);
+  if (existsSync(file)) return file;
+  throw new Error(`${file} does not exist; run npm run build, or exclude the package faultline from your bundle`);
+}
 
 /** Directories of system programs, which a user's PATH often lacks. */
 const moreDirectories = ["/usr/sbin", "/sbin"];

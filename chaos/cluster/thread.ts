@@ -4,8 +4,7 @@
  */
 import { on } from "node:events";
 import { parentPort, Worker } from "node:worker_threads";
-import { type ProgramName, programFile } from "../../reports/host/program-files.ts";
-import { basicEnvironment } from "./programs.ts";
+import { basicEnvironment, type ProgramName, programFile } from "./programs.ts";
 
 type Functions = { readonly [name: string]: (...args: never[]) => unknown };
 

@@ -29,7 +29,6 @@ export const bundledPrograms = {
   "watch-worker": "chaos/targets/nodes/procedure/watch-worker",
   "store-host": "chaos/targets/store/host/host",
   "go-worker": "chaos/cli/run/go-worker",
-  "real-node": "sim/node/in-process/loader/real-node",
   "disk-server": "chaos/drill/disk/fuse/server",
 } as const;
 

@@ -27,6 +27,7 @@ import { newCommand, repeated, runVerb } from "../../../reports/host/command.ts"
 import { exitCodes, UsageError } from "../../../reports/host/exit-code.ts";
 import { replaceTextFile, requireWritableDirectory } from "../../../reports/host/output.ts";
 import { TimeLimit } from "../../../reports/host/time-limit.ts";
+import { compileNode } from "../../../reports/load/compile-node.ts";
 import { compileStore, storePathOf } from "../../../reports/load/compile-store.ts";
 import { readTestFolder } from "../../../reports/load/test-folder.ts";
 import { isStepPlan } from "../../../scenarios/plan/any-plan.ts";
@@ -166,7 +167,7 @@ async function drill(names: readonly string[], given: GivenFlags, argv: readonly
   if (folder?.isSuite || folder?.project)
     throw new UsageError(`${text} has a test suite, whose requests only the simulator sees: use faultline sim`);
   const target = await loadTarget(text, { ...given, folder }, async (name) => {
-    const compiled = await compileStore(storePathOf(name));
+    const compiled = { ...(await compileStore(storePathOf(name))), compileNode };
     storeFiles.push(...compiled.files);
     return compiled;
   });

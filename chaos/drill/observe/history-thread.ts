@@ -2,9 +2,8 @@
  * Applies a function to a history in a thread of its own. The history travels in small parts, because copying it at once
  * would block the caller's thread too.
  */
-
-import type { ProgramName } from "../../../reports/host/program-files.ts";
 import type { HistoryEvent } from "../../../scenarios/history/history.ts";
+import type { ProgramName } from "../../cluster/programs.ts";
 import { serve, Thread } from "../../cluster/thread.ts";
 
 type History = readonly HistoryEvent[];

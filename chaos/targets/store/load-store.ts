@@ -10,7 +10,7 @@ import type { LoadedStore } from "./store-cluster.ts";
 import { type StoreFile, StoreProcess } from "./store-process.ts";
 
 /** @throws an error for the user if the file does not exist or compile */
-export type CompileStore = (name: StoreName) => Promise<Pick<StoreFile, "code" | "placeOf">>;
+export type CompileStore = (name: StoreName) => Promise<Pick<StoreFile, "code" | "placeOf" | "compileNode">>;
 
 /** Returns the text for a store that the file at `path` names. */
 export function storeBeside(path: string, text: string): string {

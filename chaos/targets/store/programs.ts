@@ -9,7 +9,6 @@ import type { Tested } from "../../../scenarios/history/tested.ts";
 import { programOf, versionIn } from "../../../scenarios/targets/store/command.ts";
 import { startMsOf } from "../../../scenarios/targets/store/limits.ts";
 import { moduleOf, withCompiledModule } from "../../../scenarios/targets/store/node-script.ts";
-import { compileNode } from "../../../sim/targets/store/node-modules.ts";
 import { ClusterError, OptionError } from "../../cluster/cluster-error.ts";
 import { logExcerpt } from "../../cluster/process/crash-reason.ts";
 import { runProgram } from "../../cluster/process/run-program.ts";
@@ -46,7 +45,7 @@ export class StorePrograms {
   #directory = "";
   built: readonly BuiltProgram[] = [];
   /** With `inProcess`: the compiled module for each name in `start`. An edit during a campaign changes nothing. */
-  readonly #modules = new Map<string, Promise<string | undefined>>();
+  readonly #modules = new Map<string, Promise<string | undefined> | undefined>();
   readonly #store: LoadedStore;
 
   constructor(store: LoadedStore) {
@@ -92,9 +91,11 @@ export class StorePrograms {
 
   /** With `inProcess`, it replaces a module in TypeScript by its compiled form. @throws an error for the user */
   async runnable(command: readonly string[]): Promise<readonly string[]> {
-    const name = this.#store.inProcess ? moduleOf(command) : undefined;
+    const { inProcess, file } = this.#store;
+    const name = inProcess ? moduleOf(command) : undefined;
     if (name === undefined) return command;
-    const code = await this.#modules.getOrInsertComputed(name, compileNode);
+    if (!this.#modules.has(name)) this.#modules.set(name, file.compileNode?.(name));
+    const code = await this.#modules.get(name);
     if (code === undefined) return command;
     const path = join(this.#directory, `node-${[...this.#modules.keys()].indexOf(name)}.mjs`);
     if (!existsSync(path)) writeFileSync(path, code);

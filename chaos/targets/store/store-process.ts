@@ -6,7 +6,6 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { closeSync, openSync } from "node:fs";
 import { availableParallelism, loadavg } from "node:os";
-import { programFile } from "../../../reports/host/program-files.ts";
 import type { StoreNodes } from "../../../scenarios/targets/store/store.ts";
 import type { StoreCall, StoreResult } from "../../../scenarios/targets/store/store-calls.ts";
 import {
@@ -18,11 +17,15 @@ import {
 import { type ClusterError, OptionError, RecurringError } from "../../cluster/cluster-error.ts";
 import { ExitGuard } from "../../cluster/process/exit-guard.ts";
 import { ProcessTree } from "../../cluster/process/process-tree.ts";
+import { programFile } from "../../cluster/programs.ts";
 import { BlockWatch, pingEveryMs } from "./block-watch.ts";
 import type { HostApi, HostMessage, HostRequest } from "./host/host.ts";
 import type { StoreCode } from "./host/load.ts";
 
-export type StoreFile = StoreCode & StoreSource;
+export interface StoreFile extends StoreCode, StoreSource {
+  /** For `inProcess`: returns the module of a node as JavaScript, or undefined if Node can run it as it is. */
+  readonly compileNode?: (file: string) => Promise<string | undefined>;
+}
 
 type Method = keyof HostApi;
 type ArgsOf<Name extends Method> = Parameters<HostApi[Name]>;

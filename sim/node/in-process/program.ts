@@ -14,7 +14,7 @@ import { ownPlaceOf, placesOf } from "../sandbox/escapes.ts";
 import { type Compiler, compileModule, unlessBroken } from "./loader/compile-module.ts";
 import { CompiledFile } from "./loader/compiled-file.ts";
 import { lexCommonJs } from "./loader/libraries.ts";
-import { isTypeScript, ownFilesOf, Surroundings } from "./loader/package-config.ts";
+import { isTypeScript, Surroundings } from "./loader/package-config.ts";
 import { type RequestKind, resolveFile } from "./loader/resolve.ts";
 import { transformInChild } from "./loader/transform.ts";
 
@@ -33,11 +33,11 @@ export class ScriptProgram {
   readonly #targets: Record<RequestKind, Map<string, Targets>> = { import: new Map(), require: new Map() };
   readonly #compiler: Compiler;
   readonly #names = new WeakMap<CompiledFile, readonly string[]>();
-  readonly #own: ReadonlySet<string>;
+  readonly #joined: ReadonlySet<string>;
 
   private constructor(script: NodeScript) {
     this.script = script;
-    this.#own = ownFilesOf(script);
+    this.#joined = joinedFilesOf(script);
     const emittedOf = (path: string) => script.emitted?.[path];
     this.#compiler = {
       around: new Surroundings(),
@@ -77,9 +77,9 @@ export class ScriptProgram {
     return file;
   }
 
-  /** Whether the rules of a build apply to the file. In a drill, Node itself loads all others. */
-  isOwn(path: string): boolean {
-    return this.#own.has(path) || isTypeScript(path);
+  /** Whether a drill compiles the file. Node itself loads all others, so only its rules apply to them. */
+  isJoined(path: string): boolean {
+    return this.#joined.has(path) || isTypeScript(path);
   }
 
   /** The names that Node finds in the text of CommonJS, and in the files whose exports it passes on. */
@@ -129,6 +129,15 @@ export class ScriptProgram {
     const isOwn = (path: string | null): boolean => this.#files.has(path ?? "");
     return stackBy((_, frames) => frames.map((it) => it.getFileName()).find(isOwn) ?? this.script.path);
   }
+}
+
+/** As `compileNode`: the files that paths lead to, if one of them is TypeScript. */
+function joinedFilesOf({ path, modules }: NodeScript): ReadonlySet<string> {
+  const joined = new Set([path]);
+  for (const file of joined)
+    for (const [request, target] of Object.entries(modules[file]?.targets ?? {}))
+      if (/^\w+ [./]/.test(request) || isTypeScript(target)) joined.add(target);
+  return [...joined].some(isTypeScript) ? joined : new Set();
 }
 
 function stackBy(prepare: ScriptProgram["stackOf"]): string {

@@ -3,54 +3,25 @@
  * edit during a campaign does not change them. A file with a computed name is compiled when a node first loads it.
  */
 
-import { readFileSync, realpathSync, statSync } from "node:fs";
+import { readFileSync } from "node:fs";
 import { isBuiltin } from "node:module";
-import { basename, relative, resolve } from "node:path";
-import { pathToFileURL } from "node:url";
+import { basename, relative } from "node:path";
 import { UsageError } from "../../../reports/host/exit-code.ts";
-import { programFile } from "../../../reports/host/program-files.ts";
 import { readTextFile } from "../../../reports/host/text-file.ts";
+import { realPathOf } from "../../../reports/load/compile-node.ts";
 import { ProjectBuild } from "../../../reports/load/project-build.ts";
 import type { NodeModule, NodeScript } from "../../../scenarios/targets/store/node-script.ts";
 import { isNative, packageNameOf } from "../../../scenarios/targets/store/package-names.ts";
 import { hashOf } from "../../go/compile/cache.ts";
-import {
-  type CompiledModule,
-  type Compiler,
-  compileModule,
-  unlessBroken,
-} from "../../node/in-process/loader/compile-module.ts";
-import { isOfPackage, ownFilesOf, Surroundings } from "../../node/in-process/loader/package-config.ts";
-import { RealFiles } from "../../node/in-process/loader/real-node.ts";
+import { type Compiler, compileModule, unlessBroken } from "../../node/in-process/loader/compile-module.ts";
+import { isOfPackage, Surroundings } from "../../node/in-process/loader/package-config.ts";
 import { isHidden, resolveFile } from "../../node/in-process/loader/resolve.ts";
 import { transformOnThread } from "../../node/in-process/loader/transform.ts";
 
 const sourceBytesMax = 16 * 2 ** 20;
 
 /** @param file as `start` names it @throws UsageError */
-export const nodeScriptOf = async (file: string): Promise<NodeScript> => (await compileProject(file)).script;
-
-/**
- * Returns the text of an ES module that starts the same files in real Node. It works in any folder.
- *
- * @returns undefined for a node without TypeScript, which Node runs as it is
- * @throws UsageError
- */
-export async function compileNode(file: string): Promise<string | undefined> {
-  const { script, compiled } = await compileProject(file);
-  const own = [...ownFilesOf(script)].filter((path) => path in script.modules);
-  if (own.length === 0) return undefined;
-  const files = new RealFiles({ ...script, own }, await transformOnThread(), compiled);
-  const sources = Object.fromEntries(own.map((path) => [path, files.sourceOf(path)]));
-  const modules = Object.entries(script.modules).map(([path, { code: _code, sourceMap: _map, ...module }]) => [
-    path,
-    own.includes(path) ? module : { format: module.format },
-  ]);
-  const real = JSON.stringify({ ...script, own, sources, modules: Object.fromEntries(modules) });
-  return `import { startNode } from "${pathToFileURL(programFile("real-node"))}";\nstartNode(${real});\n`;
-}
-
-async function compileProject(file: string): Promise<{ script: NodeScript; compiled: Map<string, CompiledModule> }> {
+export async function nodeScriptOf(file: string): Promise<NodeScript> {
   const [path, around, build] = [realPathOf(file), new Surroundings(), new ProjectBuild()];
   const compiler = { around, transform: await transformOnThread(), emittedOf: build.emittedOf };
   try {
@@ -59,7 +30,7 @@ async function compileProject(file: string): Promise<{ script: NodeScript; compi
     const graph = keepsModules ? new ModuleGraph({ ...compiler, keepsModules }, path) : built;
     const modules = Object.fromEntries(graph.modules);
     const hashed = [...graph.modules.values()].map(({ code, imports }) => [code, imports?.map((it) => it.specifier)]);
-    const script = {
+    return {
       path,
       project: around.projectOf(path),
       isModule: modules[path]?.format === "module",
@@ -68,7 +39,6 @@ async function compileProject(file: string): Promise<{ script: NodeScript; compi
       emitted: Object.fromEntries(Object.entries(build.emitted).filter(([source]) => !graph.modules.has(source))),
       hash: hashOf(JSON.stringify(hashed)),
     };
-    return { script, compiled: graph.compiled };
   } catch (cause) {
     if (cause instanceof UsageError || cause instanceof TypeError || !(cause instanceof Error)) throw cause;
     const lines = cause.message.replaceAll(`${process.cwd()}/`, "").split("\n");
@@ -76,15 +46,7 @@ async function compileProject(file: string): Promise<{ script: NodeScript; compi
   }
 }
 
-/** @throws UsageError */
-function realPathOf(file: string): string {
-  if (statSync(file, { throwIfNoEntry: false })?.isFile()) return realpathSync(file);
-  const example = `\`\${import.meta.dirname}/${basename(file)}\``;
-  throw new UsageError(`start: ${resolve(file)} is no file; give the path of the node's module, such as ${example}`);
-}
-
 class ModuleGraph {
-  readonly compiled = new Map<string, CompiledModule>();
   readonly modules = new Map<string, NodeModule>();
   /**
    * An import that has become a `require` cannot load its file: that one awaits, or its package is only for `import`. Or
@@ -134,9 +96,7 @@ class ModuleGraph {
 
   #add(path: string): NodeModule {
     const source = isOfPackage(path) ? readFileSync(path, "utf8") : readTextFile(path, sourceBytesMax);
-    const compiled = compileModule(path, source, this.#compiler);
-    this.compiled.set(path, compiled);
-    const { requests = [], forNode: _forNode, ...module } = compiled;
+    const { requests = [], ...module } = compileModule(path, source, this.#compiler);
     this.needsModules ||= module.isInconvertible === true;
     const targets: Record<string, string> = {};
     for (const request of [...(module.imports ?? []).map((it) => `import ${it.specifier}`), ...requests]) {

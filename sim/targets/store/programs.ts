@@ -4,7 +4,6 @@
 
 import { readFileSync } from "node:fs";
 import { dirname, resolve } from "node:path";
-import { programFile } from "../../../reports/host/program-files.ts";
 import type { BudgetTerms } from "../../../scenarios/plan/budget-limits.ts";
 import type { NativePrograms, PlannedBuild } from "../../../scenarios/plan/plan.ts";
 import { splitCommand } from "../../../scenarios/targets/store/command.ts";
@@ -45,7 +44,7 @@ export interface Programs extends Pick<NativeCommand, "project" | "ownPaths" | "
 }
 
 /**
- * The programs of native guests. A command names only the compiled form of a module, but needs its source and Faultline's hooks.
+ * The programs of native guests. A command names only the compiled form of a module, but needs the packages beside its source.
  *
  * @param store `path` is the real path of the store file
  */
@@ -54,8 +53,7 @@ export function nativePrograms(
   { path, compiledFiles = {} }: Pick<StoredScript, "path" | "compiledFiles">,
 ): Programs {
   const project = Project.around(dirname(path));
-  const named = Object.keys(compiledFiles).flatMap((file) => [resolve(file), programFile("real-node")]);
-  return { builds, isNative: true, project, named };
+  return { builds, isNative: true, project, named: Object.keys(compiledFiles).map((file) => resolve(file)) };
 }
 
 /** What decides the behaviour of these commands and files, beside the files that they read. It is plain data. */

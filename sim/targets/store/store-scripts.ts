@@ -2,9 +2,10 @@
  * Compiles the modules that the nodes of a store file with `inProcess` run.
  */
 
+import { compileNode } from "../../../reports/load/compile-node.ts";
 import { moduleOf, type NodeScript } from "../../../scenarios/targets/store/node-script.ts";
 import { hashOf } from "../../go/compile/cache.ts";
-import { compileNode, nodeScriptOf } from "./node-modules.ts";
+import { nodeScriptOf } from "./node-modules.ts";
 import type { PreparedNode } from "./preparation.ts";
 import { keepFile, keptPathOf } from "./shared-cache.ts";
 

@@ -1,6 +1,6 @@
 import { spawnSync } from "node:child_process";
 import { expect, test } from "vitest";
-import { compiledFile } from "../../../reports/host/program-files.ts";
+import { compiledFile } from "../../../chaos/cluster/programs.ts";
 
 test("a process ends when its supervisor is killed before it has learned the process id", () => {
   const program = `

@@ -8,8 +8,8 @@ import { afterEach, beforeEach, expect, onTestFinished, test } from "vitest";
 import { connectionOwner } from "../../../chaos/cluster/link/connection-owner.ts";
 import { runProgram } from "../../../chaos/cluster/process/run-program.ts";
 import { type ProcessEnd, type ProcessStart, Supervisor } from "../../../chaos/cluster/process/supervisor.ts";
+import { compiledFile } from "../../../chaos/cluster/programs.ts";
 import { shellWord } from "../../../core/text.ts";
-import { compiledFile } from "../../../reports/host/program-files.ts";
 import { waitUntil } from "../../kit/wait-until.ts";
 import { isAlive } from "./is-alive.ts";
 

@@ -5,9 +5,9 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
+import { compiledFile } from "../../../chaos/cluster/programs.ts";
 import { etcdAt } from "../../../chaos/cluster/stock-etcd.ts";
 import { programTarget } from "../../../chaos/targets/etcd/program.ts";
-import { compiledFile } from "../../../reports/host/program-files.ts";
 import { at } from "../../../scenarios/plan/faults/timeline.ts";
 import { temporaryFolder } from "../../kit/temporary-folder.ts";
 import { waitMsMax } from "../../kit/wait-until.ts";

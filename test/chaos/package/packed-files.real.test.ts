@@ -4,7 +4,6 @@
  */
 import { execFile, execFileSync, spawn } from "node:child_process";
 import {
-  appendFileSync,
   chmodSync,
   chownSync,
   cpSync,
@@ -183,30 +182,6 @@ test("each package inside a bundle is the lowest version that its dependency all
     direct.map((name) => ({ name, version: manifest.dependencies[name].replace("^", "") })),
   );
 });
-
-test.for(["drill", "sim --guest native"])(
-  "%s compiles a file that a node loads by a computed name",
-  async (line, { skip }) => {
-    skip(line !== "drill" && whyNotNative() !== undefined);
-    const name = `register-${line.slice(0, 3)}`;
-    await program("faultline", "init", "--in-process", name);
-    // Node alone refuses an enum, and a name without its ending.
-    writeFileSync(join(project, name, "late.ts"), "export enum Late { one }");
-    appendFileSync(join(project, name, "server.ts"), 'await import(["./la", "te"].join(""));');
-    // The dependencies are links into the checkout. If that lies in /tmp, a native guest sees it only if its command names it.
-    const store = join(project, name, "kv.ts");
-    writeFileSync(store, readFileSync(store, "utf8").replace('["node",', `["env", "CHECKOUT=${root}", "node",`));
-    const { stdout } = await program(
-      "faultline",
-      ...line.split(" "),
-      "steady",
-      "--target",
-      `./${name}/kv.ts`,
-      "--json",
-    );
-    expect(JSON.parse(stdout).verdict).toBe("holds");
-  },
-);
 
 test("a member reads its configuration file", async () => {
   writeFileSync(join(project, "wrong.yaml"), "snapshot-count: many\n");

@@ -35,18 +35,6 @@ export interface Compiler {
   emittedOf(path: string, tsconfig: Tsconfig): string | undefined;
 }
 
-/** A file for the simulator, and for real Node. */
-export interface CompiledModule extends NodeModule {
-  readonly forNode: {
-    /** JavaScript with `import` and `export`, and with its source map. */
-    readonly text: string;
-    /** The start and the end of each of `imports`. */
-    readonly statements?: readonly { readonly ss: number; readonly se: number }[];
-    /** The imported variables. A value is the namespace of their statement, or one of its properties. */
-    readonly variables?: readonly { readonly name: string; readonly value: string; readonly isExported: boolean }[];
-  };
-}
-
 /** The names that the body of an ES module uses. Its n-th import is the variable `namespace` + n. */
 export const bodyNames = { namespace: "$faultline", getters: "$faultlineExports", meta: "$faultlineMeta" } as const;
 
@@ -54,9 +42,9 @@ const moduleWord = /\b(?:import|export)\b/;
 const mapLink = /\/\/# source[M]appingURL=(\S+)\s*$/;
 
 /** @throws a SyntaxError with the place, or an Error if the project's build would compile the file differently */
-export function compileModule(path: string, text: string, compiler: Compiler): CompiledModule {
+export function compileModule(path: string, text: string, compiler: Compiler): NodeModule {
   const source = text.replace(/^\uFEFF/, "").replace(/^#!/, "//");
-  if (path.endsWith(".json")) return { format: "json", code: source, forNode: { text: source } };
+  if (path.endsWith(".json")) return { format: "json", code: source };
   const { around } = compiler;
   const tsconfig = /\.(?:[cm]?ts|[jt]sx)$/.test(path) ? around.tsconfigOf(path) : undefined;
   const emitted = tsconfig && compiler.emittedOf(path, tsconfig)?.replace(/^#!/, "//");
@@ -141,30 +129,23 @@ function isBody(code: string): boolean {
   }
 }
 
-function commonJsOf(text: string): CompiledModule {
+function commonJsOf(text: string): NodeModule {
   const { code, ...map } = split(text);
   const requests = lexed(code)?.[0] ?? [];
-  return {
-    format: "commonjs",
-    code: withoutImports(code, requests),
-    ...map,
-    ...laterRequestsOf(code, requests),
-    forNode: { text },
-  };
+  return { format: "commonjs", code: withoutImports(code, requests), ...map, ...laterRequestsOf(code, requests) };
 }
 
 /**
  * esbuild first gives each import a plain statement, and collects the exports in one. Without those statements, each
  * imported name is a free variable, which esbuild then replaces by a property of its namespace. So bindings stay live.
  */
-function esModuleOf(source: string, order: TransformOrder, { transform }: Compiler): CompiledModule {
+function esModuleOf(source: string, order: TransformOrder, { transform }: Compiler): NodeModule {
   const path = order.sourcefile;
   const plain = withNames(transform, `${source}\nexport {};`, { ...order, format: "esm" });
   const [requests, exported] = parse(plain);
   const statements = requests.filter(({ d }) => d === -1);
-  const define: Record<string, string> = {};
+  const define: Record<string, string> = { "import.meta": bodyNames.meta };
   const quoted: string[] = [];
-  const withQuotes = (text: string): string => text.replace(/\.\$quoted(\d+)\$/g, (_, at) => `[${quoted[at]}]`);
   const imports = statements.map(({ n: specifier = "", ss, s, e }, at) => {
     const [, given = ""] = /^" with \{(.*)\}/.exec(plain.slice(e, plain.indexOf("\n", e))) ?? [];
     const entries = Array.from(given.matchAll(/"?([^\s",]+)"?: "(.*?)"/g), ([, key, value]) => [key, value]);
@@ -195,25 +176,11 @@ function esModuleOf(source: string, order: TransformOrder, { transform }: Compil
   const table = `function ${bodyNames.getters}() { return {${getters.join()}}; }\n`;
   const body = withoutImports(plain.slice(0, start), requests) + table + plain.slice(plain.lastIndexOf("//# source"));
   const { code, ...map } = split(
-    withQuotes(transform(body, { ...order, define: { "import.meta": bodyNames.meta, ...define } })),
+    transform(body, { ...order, define }).replace(/\.\$quoted(\d+)\$/g, (_, at) => `[${quoted[at]}]`),
   );
   // `await` is a reserved word in a static block, but not in the functions there.
   const awaits = /\bawait\b/.test(code) && !isBody(`class A { static {${code}\n} }`);
-  const variables = Object.entries(define).map(([name, value]) => ({
-    name,
-    value: withQuotes(value),
-    isExported: exported.some(({ ln }) => ln === name),
-  }));
-  const forNode = { text: plain, statements, variables };
-  return {
-    format: "module",
-    code,
-    ...map,
-    imports,
-    ...(awaits && { awaits }),
-    ...laterRequestsOf(plain, requests),
-    forNode,
-  };
+  return { format: "module", code, ...map, imports, ...(awaits && { awaits }), ...laterRequestsOf(plain, requests) };
 }
 
 /** Blanks the statements that import, and lets `import()` call the loader. All other text keeps its place. */

@@ -16,7 +16,7 @@ export interface Scope {
   readonly global: object;
   readonly load?: (specifier: unknown, options?: unknown) => Promise<unknown>;
   readonly meta?: object;
-  /** Only an own file of a node in TypeScript has these beside `import`. */
+  /** Only a file that a drill joins with TypeScript has these beside `import`. */
   readonly require?: unknown;
   readonly module?: object;
   readonly filename?: string;

@@ -24,7 +24,7 @@ import {
   moduleOfNode,
 } from "./foreign-module.ts";
 import { isOfPackage, upwardsFrom } from "./package-config.ts";
-import { isHidden, type RequestKind, withoutQuery } from "./resolve.ts";
+import { isHidden, type RequestKind } from "./resolve.ts";
 
 /** What a loader is made of. */
 export interface LoaderParts {
@@ -226,7 +226,7 @@ export class Loader {
   }
 
   #importOf(given: string, from: CompiledFile, attributes: object = {}): Imported {
-    const { specifier, query } = withoutQuery(given);
+    const [, specifier = given, query = ""] = /^((?:\.|\/|file:)[^?]*)(\?.*)$/.exec(given) ?? [];
     const path = this.#find(specifier, from.path, "import");
     const { program, builtIn, outside } = this.#parts;
     if (path.endsWith(".wasm")) this.#owner.refuse(`imports WebAssembly as a module (${specifier})`);
@@ -235,7 +235,7 @@ export class Loader {
     const file = this.#fileAt(path);
     if (file.module.format === "module") return this.#esModuleOf(file, query);
     const [load, honoursMark] = [() => this.#exportsAt(path, undefined), !from.module.isOfNode];
-    if (program.isOwn(from.path) && (honoursMark || program.isOwn(path)))
+    if (program.isJoined(from.path) && (honoursMark || program.isJoined(path)))
       return this.#foreign(`${honoursMark} ${path}`, () => moduleOfBuild(load, honoursMark));
     return this.#foreign(`node ${path}`, () => moduleOfNode(load, program.namesOf(file, outside)));
   }
@@ -269,7 +269,7 @@ export class Loader {
     const main = path === this.#parts.program.script.path;
     const meta = { url: url + query, filename: path, dirname: folder, main, resolve };
     const scope = { global: this.#parts.global, load: this.#importerOf(file), meta };
-    if (!this.#parts.program.isOwn(path)) return scope;
+    if (!this.#parts.program.isJoined(path)) return scope;
     const module = new CommonModule(path, null, this);
     if (main && !file.module.isOfNode) this.#main = module;
     return { ...scope, require: this.#requireOf(module), filename: path, ...(!file.module.isOfNode && { module }) };

@@ -6,7 +6,6 @@ import { existsSync, readFileSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import type { PathConditions, PathConditionsMap } from "resolve-pkg-maps";
 import { type Tsconfig, Tsconfigs } from "../../../../reports/host/tsconfig.ts";
-import type { NodeScript } from "../../../../scenarios/targets/store/node-script.ts";
 
 /** The fields of a package.json that decide how its files are found and loaded. */
 export interface Manifest {
@@ -26,15 +25,6 @@ const workspaceMarkers = ["pnpm-workspace.yaml", "lerna.json", "nx.json", "rush.
 export const isOfPackage = (path: string): boolean => /[\\/]node_modules[\\/]/.test(path);
 
 export const isTypeScript = (path: string): boolean => /\.(?:[cm]?ts|tsx)$/.test(path);
-
-/** The files in TypeScript, and those to which paths lead. Empty if the node has no TypeScript. */
-export function ownFilesOf({ path, modules }: NodeScript): ReadonlySet<string> {
-  const own = new Set([path]);
-  for (const file of own)
-    for (const [request, target] of Object.entries(modules[file]?.targets ?? {}))
-      if (/^\w+ [./]/.test(request) || isTypeScript(target)) own.add(target);
-  return [...own].some(isTypeScript) ? own : new Set();
-}
 
 /** The folder, and then those above it. */
 export const upwardsFrom = (folder: string): string[] =>

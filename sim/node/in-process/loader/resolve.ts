@@ -30,12 +30,6 @@ export function resolveFile(around: Surroundings, specifier: string, from: strin
   return found !== undefined && isAbsolute(found) ? realpathSync(found) : found;
 }
 
-/** As under Node, each query in the name of an import gives the file another instance. */
-export function withoutQuery(given: string): { readonly specifier: string; readonly query: string } {
-  const [, specifier = given, query = ""] = /^((?:\.|\/|file:)[^?]*)(\?.*)$/.exec(given) ?? [];
-  return { specifier, query };
-}
-
 /** Whether a node never gets that package: Faultline itself, or an optional native one that another package tries. */
 export const isHidden = (specifier: string, from: string, kind: RequestKind): boolean =>
   specifier === "faultline" || (kind === "require" && accelerators.test(packageNameOf(specifier)) && isOfPackage(from));

@@ -12,7 +12,6 @@ export interface TransformOrder {
   readonly loader: "js" | "jsx" | "ts" | "tsx";
   readonly format?: "esm" | "cjs";
   readonly keepNames?: boolean;
-  readonly banner?: string;
   readonly tsconfigRaw?: string;
   readonly define?: Readonly<Record<string, string>>;
 }

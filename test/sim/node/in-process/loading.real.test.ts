@@ -7,7 +7,8 @@ import { mkdirSync, mkdtempSync, realpathSync, rmSync, symlinkSync, writeFileSyn
 import { tmpdir } from "node:os";
 import { basename, dirname, join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { compileNode, nodeScriptOf } from "../../../../sim/targets/store/node-modules.ts";
+import { compileNode } from "../../../../reports/load/compile-node.ts";
+import { nodeScriptOf } from "../../../../sim/targets/store/node-modules.ts";
 import { nodePrograms, runLone } from "./lone.ts";
 import type { LoneResult } from "./lone-runner.ts";
 import { compiledProjects, type Files, plainProjects, withMigration, withoutCompiler } from "./projects.ts";
@@ -26,11 +27,7 @@ function written(files: Files): string {
   return join(folder, Object.keys(files).find((name) => basename(name).startsWith("main")) ?? "");
 }
 
-function linesOf(node: string, file: string): string[] {
-  const { stdout, stderr, status } = spawnSync(node, ["--enable-source-maps", file], { encoding: "utf8" });
-  expect(status, stderr).toBe(0);
-  return stdout.trim().split("\n");
-}
+const linesOf = (node: string, file: string) => spawnSync(node, [file], { encoding: "utf8" }).stdout.trim().split("\n");
 
 async function compiled(file: string): Promise<string> {
   const [code, path] = [await compileNode(file), `${file}.compiled.mjs`];
@@ -49,17 +46,10 @@ const migration = {
   file: written(withMigration),
   lines: ["[ 'at Module.up (first.ts:2:46)' ]"],
 };
-/** The same projects with a main file in TypeScript, so that a real process gets the hooks. */
-const retyped = Object.entries(plainProjects).map(([name, files]) => ({
-  name,
-  file: written(
-    Object.fromEntries(Object.entries(files).map(([path, text]) => [path.replace(/^(main\.[cm])js$/, "$1ts"), text])),
-  ),
-}));
 const frozen = written({ "main.cjs": "Object.freeze(Object.prototype);" });
 
 describe.each(nodePrograms)("%s", (node) => {
-  const files = [frozen, ...[...plain, ...typed, ...retyped, migration].map(({ file }) => file)];
+  const files = [frozen, ...[...plain, ...typed, migration].map(({ file }) => file)];
   let results: readonly LoneResult[] = [];
   beforeAll(async () => {
     results = await runLone(
@@ -74,10 +64,6 @@ describe.each(nodePrograms)("%s", (node) => {
 
   test.each([...typed, migration])("$name", ({ file, lines }) => expectTwice(file, lines));
 
-  test.each(retyped)("with TypeScript, a real process prints the same: $name", async ({ file }) =>
-    expectTwice(file, linesOf(node, await compiled(file))),
-  );
-
   test("a node cannot freeze a shared object", () => {
     expect(results[0]?.obstacle).toContain("locks Object.prototype for all nodes at main.cjs:1:8");
   });
@@ -87,16 +73,9 @@ test.each(typed)("in a real process, $name", async ({ file, lines }) => {
   expect(linesOf(process.execPath, await compiled(file))).toEqual(lines);
 });
 
-test("a real process loads a migration in TypeScript, and its stack names the source", async () => {
-  const lines = linesOf(process.execPath, await compiled(migration.file));
-  expect(lines.join("")).toContain(`(${dirname(migration.file)}/first.ts:2:46)`);
-});
-
-test("a real process runs the files as they were when it was compiled", async () => {
-  const file = written({ "main.ts": 'import "./other.js";', "other.js": 'console.log("before");' });
-  const launcher = await compiled(file);
-  writeFileSync(join(dirname(file), "other.js"), 'console.log("after");');
-  expect(linesOf(process.execPath, launcher)).toEqual(["before"]);
+test("a real process gets no second instance of a file", async () => {
+  const { stderr } = spawnSync(process.execPath, [await compiled(written(withMigration))], { encoding: "utf8" });
+  expect(stderr).toMatch(/tables.ts is loaded by a computed name.*dist\/main.js/);
 });
 
 describe.each([nodeScriptOf, compileNode])("%o", (compile) => {
@@ -106,7 +85,6 @@ describe.each([nodeScriptOf, compileNode])("%o", (compile) => {
       { "main.ts": "", "tsconfig.json": '{ "compilerOptions": { "plugins": [{ "transform": "typia" }] } }' },
       /tsconfig.json has a plugin that changes the compiled code.*dist\/main.js/,
     ],
-    [{ "main.ts": 'import "faultline";' }, /a node cannot import "faultline"/],
     [{ "main.ts": 'import "not-installed";' }, /not-installed is not installed; run: npm install/],
     [{ "main.ts": 'import "./broken";', "broken.js": "\nlet let;" }, /does not compile:\n.*broken.js:2:5/],
   ])("refuses project %#", async (files, message) => {

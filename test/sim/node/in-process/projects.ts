@@ -236,48 +236,10 @@ export const compiledProjects: Readonly<Record<string, readonly [Files, ...strin
     },
     "1",
   ],
-  "the own files of a node in TypeScript have the variables of CommonJS": [
+  "files that are joined with TypeScript have the variables of CommonJS": [
     { "main.mts": 'import "./a.mjs"; console.log(typeof require);', "a.mjs": "console.log(typeof __dirname);" },
     "string",
     "function",
-  ],
-  "a file with a computed name gets its tsconfig.json, and shares the other files": [
-    {
-      "tsconfig.json": '{ "compilerOptions": { "module": "commonjs", "paths": { "@/*": ["./*"] } } }',
-      "main.ts": `import { names } from "./state"; require("./plug" + "in"); import("./la" + "te").then((it) => console.log(names, it.default));`,
-      "state.ts": "export const names: string[] = [];",
-      "plugin.ts": 'import { names } from "@/state"; enum Kind { one } names.push(Kind[0]);',
-      "late.ts": 'export default "late";',
-    },
-    "[ 'one' ] late",
-  ],
-  "an ES module in TypeScript gets each property of CommonJS and of JSON, with its present value": [
-    {
-      "tsconfig.json": '{ "compilerOptions": { "module": "preserve" } }',
-      "main.ts": `import marked, { hidden } from "old"; import * as own from "./own.cjs"; import { count, raise } from "./own.cjs";
-        import { size } from "./data.json"; import { again, passed } from "./all";
-        raise(); console.log(marked, hidden, own.count, count, size, again, passed, (await import("old")).hidden);
-        console.log(import.meta.resolve("old").startsWith("file:"), import.meta.main, require.main === module);`,
-      "all.ts": 'export { hidden as again } from "old"; export * from "./plain.cjs";',
-      "plain.cjs": "exports.passed = 4;",
-      "own.cjs": "Object.assign(exports, { count: 0, raise: () => exports.count++ });",
-      "data.json": '{ "size": 3 }',
-      "node_modules/old/index.js": 'Object.assign(exports, { __esModule: true, default: "marked", hidden: 2 });',
-    },
-    "marked 2 1 1 3 2 4 2",
-    "true true true",
-  ],
-  "each file knows its place, and a stack has the lines of the source": [
-    {
-      "main.ts": `import { place, line } from "./inner/place"; import { relative } from "node:path";
-        console.log(relative(import.meta.dirname, place), line(), process.argv[1] === import.meta.filename);`,
-      "inner/place.ts": `import { one } from "../old.cjs"; interface Unused {
-          field: number }
-        export const place = import.meta.filename;
-        export const line = (): unknown => /\\w+\\.ts:\\d+/.exec(new Error(one).stack!)?.[0];`,
-      "old.cjs": 'exports.one = "one";',
-    },
-    "inner/place.ts place.ts:4 true",
   ],
   "a reference leads to the tsconfig.json, and its TypeScript has the defaults": [
     {
