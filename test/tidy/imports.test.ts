@@ -39,13 +39,17 @@ test("core and scenarios import no package but that of the wire format", () => {
   expect(textsOf(found)).toEqual([]);
 });
 
-test("the store that operators run imports no simulator, and its member no scenario", () => {
-  const found = imports.filter(
-    ({ from, to }) =>
-      (/^chaos\/(?:client|member|ctl)\//.test(from) && to.startsWith("sim/")) ||
-      (from.startsWith("chaos/member/") && to.startsWith("scenarios/")),
-  );
-  expect(textsOf(found)).toEqual([]);
+/** What the order alone would allow. */
+test.each([
+  ["the member imports no scenario and no report", /^chaos\/member\//, /^(?:scenarios|reports(?!\/host\/))\//],
+  ["only commands and the library join both worlds", /^chaos\/(?!cli\/|library\/|package\/)/, /^sim\//],
+  [
+    "only native guests need native code",
+    /^(?:reports|sim(?!\/linux\/|\/targets\/etcd\/))\//,
+    /^(?:lmdb|koffi|@node-rs\/.*)$/,
+  ],
+])("%s", (_, importer, forbidden) => {
+  expect(textsOf(imports.filter(({ from, to }) => importer.test(from) && forbidden.test(to)))).toEqual([]);
 });
 
 test("other folders enter core only through its index", () => {
