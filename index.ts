@@ -14,6 +14,12 @@ export { startCluster } from "./chaos/cluster/start-cluster.ts";
 export type { User, Users } from "./chaos/cluster/users.ts";
 export type { Log } from "./chaos/member/log/log.ts";
 export {
+  type Core,
+  type CoreCaller,
+  type CoreClient,
+  type CoreFile,
+  type CoreHost,
+  type CoreStore,
   type Store,
   type StoreNode,
   type StoreNodes,

@@ -11,6 +11,7 @@ import { checkNames } from "./checks.ts";
 import type { AcceptedNames } from "./faults/fault-fields.ts";
 import { roles } from "./faults/fault-fields.ts";
 import { type Fault, faultTable, type LinkParameters } from "./faults/faults.ts";
+import { anyClient, anyNode } from "./faults/messages.ts";
 import { presentMachine, splitMachine } from "./machine-label.ts";
 import {
   coreTarget,
@@ -290,6 +291,7 @@ function fieldIssue(plan: Plan, value: unknown, place: string, accepts: Accepted
   }
   const name = String(value);
   if (accepts === "joiner") return joinerIssue(plan, name, place);
+  if (accepts === "end of a message") return memberIssue(plan, name, place, [anyNode, anyClient]);
   if (accepts === "target or all" && name === "all") return undefined;
   const others = accepts === "member" ? [] : accepts === "target or self" ? [...roles, "self"] : roles;
   return memberIssue(plan, name, place, others);

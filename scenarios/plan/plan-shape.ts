@@ -275,6 +275,7 @@ export const planShape = objectOf(
           },
         ),
         inProcess: trueOrFalse,
+        isCore: trueOrFalse,
         need: name,
         native: objectOf(
           { files: listOf(objectOf({ name, hash: name })), processor: name },

@@ -171,10 +171,12 @@ export interface PlannedStore {
   readonly target: string;
   /** Of the file and its packages. Only the same client repeats a run exactly. */
   readonly hash: string;
-  /** Without this field and the next, the nodes run as WebAssembly. */
+  /** Without this field and the next two, the nodes run as WebAssembly. */
   readonly native?: NativePrograms;
   /** The nodes are scripts in the simulator's process, and `hash` covers them too. */
   readonly inProcess?: true;
+  /** The file names a core, which runs in the simulator's process. */
+  readonly isCore?: true;
   /** Why a file with `inProcess` runs as native guests, if the user has not asked for them. The phrase follows "because". */
   readonly need?: string;
   readonly baseline?: Baseline;

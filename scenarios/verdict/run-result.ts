@@ -9,6 +9,7 @@ import type { FaultCounts, Latency } from "../history/figures.ts";
 import type { HistoryEvent } from "../history/history.ts";
 import type { Tested } from "../history/tested.ts";
 import type { TraceEvent } from "../history/trace.ts";
+import type { PlannedFault } from "../plan/faults/faults.ts";
 import type { Baseline, HashedFile, Plan } from "../plan/plan.ts";
 import type { SituationCounts } from "../plan/situations.ts";
 import type { SmallScopeName } from "../plan/step-plan.ts";
@@ -36,6 +37,8 @@ export interface RunResult<Kind = Plan> {
   readonly verdict: VerdictWord;
   /** All that the run did not test. Absent in old files. */
   readonly untested?: readonly Untested[];
+  /** Of a failed run of a core: one fault for each message that a fault has hit. */
+  readonly messageHits?: readonly PlannedFault[];
   /** Set if a run with `inProcess` is unknown because a node has needed more than this process offers. */
   readonly unmetNeed?: UnmetNeed;
   /** The number of errors that were no violations, by their excuse. */

@@ -87,7 +87,7 @@ export function run(argv: readonly string[]): Promise<number> {
     )
     .option(
       "--debug [node]",
-      "with inProcess: wait for a JavaScript debugger; with a native node and --until-ms: write its core files, for gdb or Delve",
+      "with a core or inProcess: wait for a JavaScript debugger; with a native node and --until-ms: write its core files, for gdb or Delve",
     )
     .option(
       "--attach",

@@ -37,7 +37,7 @@ const shownEvents = 30;
 
 /** Whether `--debug` asks for a JavaScript debugger. */
 export const usesInspector = (plan: AnyPlan, { debug }: InspectionFlags): boolean =>
-  debug !== undefined && storeIn(plan)?.inProcess === true;
+  debug !== undefined && (storeIn(plan)?.inProcess ?? storeIn(plan)?.isCore) === true;
 
 /**
  * Returns the work that the flags ask for, or undefined if there is none. That work gives an exit code, which says nothing
@@ -56,7 +56,7 @@ export function inspectionOf(
   const isInspected = usesInspector(plan, flags);
   if (isInspected && (flags.debug !== true || flags.attach))
     throw new UsageError(
-      "with inProcess, one debugger sees all nodes: give --debug without a node and without --attach",
+      "with a core or inProcess, one debugger sees all nodes: give --debug without a node and without --attach",
     );
   const debug = flags.debug === undefined || isInspected ? undefined : debugOf(plan, flags.debug, flags);
   if (flags.attach && debug === undefined)

@@ -20,6 +20,7 @@ import { knownSecrets } from "../../reports/host/secrets.ts";
 import { type AnyPlan, isGuestPlan } from "../../scenarios/plan/any-plan.ts";
 import { needsSimulator } from "../../scenarios/plan/faults/interrupt-faults.ts";
 import type { EtcdTarget, Plan, PlannedBuild, StoreTarget } from "../../scenarios/plan/plan.ts";
+import { storeIn } from "../../scenarios/plan/plan.ts";
 import { serialisePlan } from "../../scenarios/plan/plan-format.ts";
 import { isOnlySimulated } from "../../scenarios/run/checks/table.ts";
 import { isTimeUp } from "../../scenarios/run/time-up.ts";
@@ -45,7 +46,7 @@ export interface DrillOrder {
 }
 
 const isOfServer = (plan: AnyPlan | undefined): plan is Plan & { readonly target: EtcdTarget | StoreTarget } =>
-  isGuestPlan(plan) && { etcd: true, store: true, folder: false }[plan.target.kind];
+  isGuestPlan(plan) && { etcd: true, store: true, folder: false }[plan.target.kind] && !storeIn(plan)?.isCore;
 
 /** Returns undefined unless a drill is wanted, and the directory has a shrunk run of a Go server. */
 export async function tryAsDrill(order: DrillOrder): Promise<DrillTrial | undefined> {

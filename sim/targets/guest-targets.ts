@@ -248,7 +248,7 @@ const ownMembersOf = (target: EtcdTarget): PlannedBuild[] =>
   });
 
 async function withOwnStore(plan: Plan, planned: PlannedStore): Promise<Plan> {
-  const kind = planned.native ? "native" : planned.inProcess ? "process" : "wasm";
+  const kind = planned.native ? "native" : planned.inProcess || planned.isCore ? "process" : "wasm";
   const target = afterTrial(await storeTargetOf(presentTargetOf(planned), kind), planned.baseline);
   const members = plan.members.map(({ name }) => name);
   return { ...plan, target: { ...target, builds: target.builds.map((build) => ({ ...build, members })) } };

@@ -5,6 +5,7 @@
 import { assert, type Random } from "../../core/index.ts";
 import { ruleOf } from "../../scenarios/disk/call-faults.ts";
 import type { Fault, FaultOf, Interrupt, LinkParameters } from "../../scenarios/plan/faults/faults.ts";
+import { isMessageFault } from "../../scenarios/plan/faults/faults.ts";
 import { type CriticalMoment, isDiskMoment } from "../../scenarios/plan/faults/moments.ts";
 import type { DataFiles } from "../../scenarios/run/faults/disk-damage.ts";
 import { etcdShutdownMsPerPeer, type FaultResult, skipped } from "../../scenarios/run/faults/fault-effect.ts";
@@ -52,7 +53,11 @@ export class GuestMachines implements Machines {
     this.shutdownMsPerPeer = server.store === undefined && !server.isOwnMember ? etcdShutdownMsPerPeer : 0;
     this.operator = server.operator;
     this.operations = server.operations;
-    this.own = { ...this.#ofAllServers, ...server.lostDisks?.faults };
+    this.own = {
+      ...this.#ofAllServers,
+      ...server.lostDisks?.faults,
+      ...(server.messages && { hitMessages: server.messages.arm }),
+    };
   }
 
   signs(): Signs {
@@ -79,6 +84,7 @@ export class GuestMachines implements Machines {
   whyNot(fault: Fault): string | undefined {
     // The table skips these faults if the server lacks them.
     if (fault.fault === "operation" || fault.fault === "dropClient") return undefined;
+    if (isMessageFault(fault) && this.#server.messages !== undefined) return undefined;
     if (fault.fault === "silenceConnections" && this.#server.store !== undefined) return undefined;
     if (fault.fault === "lateFileCalls" && this.#server.hasThreadPools) return undefined;
     if (("clientPort" in fault || fault.fault === "failRead") && this.#server.ownLoad !== undefined) return undefined;
@@ -217,6 +223,7 @@ export class GuestMachines implements Machines {
   endWaits(): Work {
     return atOnce(() => {
       for (const id of this.#traps.keys()) this.#stage.diskFaults.removeTrap(id);
+      this.#server.messages?.end();
     });
   }
 

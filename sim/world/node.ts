@@ -226,6 +226,10 @@ export abstract class GuestNode {
     this.#hasBooted = false;
     this.stage.network.setPower(this.machine.ip, false);
     const random = this.#laterRandom.fork(`power/${this.name}/${++this.#powerLosses}`);
+    return this.describePowerLoss(random);
+  }
+
+  protected describePowerLoss(random: Stage["random"]): string {
     return describeLoss(this.losePower(random));
   }
 

@@ -43,6 +43,7 @@ export function resultOfWorld(world: GuestWorld): Omit<RunResult, "wallMs"> {
     ...(server.storyOf &&
       result.verdict === "violated" && { story: withHistoryCalls(server.storyOf(result.history), result) }),
     ...(server.snapshots?.length && result.verdict === "violated" ? { snapshots: server.snapshots } : {}),
+    ...(server.messages && result.verdict === "violated" && { messageHits: server.messages.hits }),
     world: "sim",
     target,
     tested,

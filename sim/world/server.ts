@@ -6,7 +6,8 @@ import type { DirectoryNode } from "../../scenarios/disk/file-tree.ts";
 import type { HistoryEvent } from "../../scenarios/history/history.ts";
 import type { Tested } from "../../scenarios/history/tested.ts";
 import type { BudgetTerms } from "../../scenarios/plan/budget-limits.ts";
-import type { Operations, Operator } from "../../scenarios/run/faults/machines.ts";
+import type { PlannedFault } from "../../scenarios/plan/faults/faults.ts";
+import type { Operations, Operator, OwnFaults } from "../../scenarios/run/faults/machines.ts";
 import type { Origin } from "../../scenarios/run/run.ts";
 import type { Server } from "../../scenarios/run/server.ts";
 import type { Work } from "../../scenarios/run/work.ts";
@@ -26,6 +27,14 @@ export interface ServerKind<Made extends GuestServer = GuestServer> {
   create(stage: Stage): Made;
 }
 
+/** The faults of single messages. */
+export interface CoreMessages {
+  /** One fault for each message that a fault has hit so far. */
+  readonly hits: readonly PlannedFault[];
+  readonly arm: NonNullable<OwnFaults["hitMessages"]>;
+  end(): void;
+}
+
 export interface GuestServer extends Server {
   /** One for each member of the plan. */
   readonly nodes: readonly GuestNode[];
@@ -41,6 +50,8 @@ export interface GuestServer extends Server {
   readonly lostDisks?: LostDisks | undefined;
   /** Its nodes are Faultline's member, which promises more than etcd. */
   readonly isOwnMember?: boolean;
+  /** Only cores have it. */
+  readonly messages?: CoreMessages | undefined;
   /** The simulator itself carries out the asynchronous file calls of its nodes. */
   readonly hasThreadPools?: boolean;
   /** What the machines of its scripts have lacked. */

@@ -8,6 +8,7 @@
 import type { Random } from "../../core/index.ts";
 import { findsHangs } from "../../scenarios/check/verdict.ts";
 import type { Fault, FaultOf } from "../../scenarios/plan/faults/faults.ts";
+import { isMessageFault } from "../../scenarios/plan/faults/faults.ts";
 import { type Plan, type PlannedStore, storeIn } from "../../scenarios/plan/plan.ts";
 import { roundsOf } from "../../scenarios/plan/rounds.ts";
 import { isInspection } from "../../scenarios/run/checks/table.ts";
@@ -87,6 +88,7 @@ class GuestShrinking {
 
   *attempts(): Attempts<Plan> {
     const smallest = this.#smallest;
+    yield* singleMessages(smallest, this.#failedRun().messageHits, this.#failure);
     const best = new BestCuts(smallest, this.#cuts, this.#random);
     yield* smallest.repeat(
       () => best.attempts(),
@@ -149,6 +151,22 @@ class GuestShrinking {
     const gain = Math.log(weightOf(whole) / weightOf(plan));
     return { name: "rest", probability: 0.7, gain, isPremise: true, propose: () => ({ plan, probability: 1, onMiss }) };
   }
+}
+
+/** Replaces the faults that hit a share of the messages by one fault for each hit, which gives the same run. */
+function* singleMessages(
+  smallest: SmallestPlan<Plan>,
+  hits: RunResult["messageHits"],
+  failure: () => Failure,
+): Attempts<Plan> {
+  const { plan } = smallest;
+  if (hits === undefined || !plan.faults.some(({ fault }) => "forMs" in fault && isMessageFault(fault))) return;
+  const { shownMs = Infinity } = failure();
+  const withHits = (kept: typeof hits): Plan => {
+    const faults = [...plan.faults.filter(({ fault }) => !isMessageFault(fault)), ...kept];
+    return { ...plan, faults: faults.toSorted((a, b) => a.atMs - b.atMs) };
+  };
+  yield* smallest.offer(withHits([]), withHits(hits.filter(({ atMs }) => atMs <= shownMs)), withHits(hits));
 }
 
 function* promptInterrupts(smallest: SmallestPlan<Plan>, failure: () => Failure): Attempts<Plan> {

@@ -127,6 +127,10 @@ export class TraceRecorder {
     this.#notes.push({ ...this.#placeNow(), kind: "note", ...event });
   }
 
+  add(event: Omit<TraceEvent, "position">): void {
+    this.#notes.push({ ...this.#placeNow(), ...event });
+  }
+
   /** Adds `answeredBy`. A client takes no simulated time, so a call ends at the moment at which its answer arrives. */
   withAnsweringNodes(history: readonly HistoryEvent[]): HistoryEvent[] {
     const called = new Map(history.flatMap((it) => (it.type === "call" ? [[it.id, it.member] as const] : [])));

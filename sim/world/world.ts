@@ -83,6 +83,9 @@ interface Ending {
 /** A node keeps this many log lines after the plan, which is enough for the stack of a crash. */
 const lateLinesMax = 200;
 
+const ofNative = { lack: "a native program has this check only in a plan of a store file or of etcd" };
+const ofCore = { lack: "a core is no process", doesNotApply: true } as const;
+
 const bothEndsOf = (lines: readonly string[]): readonly string[] =>
   lines.length <= 12 ? lines : [...lines.slice(0, 3), "…", ...lines.slice(-8)];
 const clientLink = settingsOf({ minDelayMs: 0, maxDelayMs: 0, lossPpm: 0, duplicatePpm: 0, reorderPpm: 0 });
@@ -184,17 +187,16 @@ export class GuestWorld<Described extends GuestServer = GuestServer> implements 
       calm: this.calm,
       run: (again, repetition) => this.run.repeat(again, repetition),
     };
+    const isCore = storeIn(plan)?.isCore === true;
     const isCounted = traitsOfTarget(plan.target).hasClients;
-    this.leaks = isCounted ? new LeakSearch(leakWorld) : undefined;
+    this.leaks = isCounted && !isCore ? new LeakSearch(leakWorld) : undefined;
     this.run = new Run(plan, this.server, {
       ...{ nowMs, later: timeline.later, launch, logs: this.logs, mask: masked },
       signs: () => ready(this.#machines?.signs()),
       machinesOf: (run) => (this.#machines = new GuestMachines(stage, this.server, run)),
       offers: {
-        activity: activityMeterOf(nodes, network),
-        holdings: this.leaks ?? {
-          lack: "a native program has this check only in a plan of a store file or of etcd",
-        },
+        activity: isCore ? ofCore : activityMeterOf(nodes, network),
+        holdings: this.leaks ?? (isCore ? ofCore : ofNative),
       },
       missed: (limit) => this.#missed(limit, options.runsOnAfter),
       inspect: inspects ? (work) => this.#inspect(work) : undefined,

@@ -81,6 +81,7 @@ export const costlyFiles: readonly string[] = [
   "test/sim/targets/client/watch-recording.test.ts",
   "test/sim/scopes/raft/scope.test.ts",
   "test/reports/load/scenario-file.test.ts",
+  "test/sim/node/cores/cores.real.test.ts",
   "test/sim/node/in-process/needs.real.test.ts",
   "test/sim/search/command.test.ts",
   "test/sim/scopes/cluster/world.test.ts",

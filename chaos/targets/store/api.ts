@@ -4,7 +4,14 @@
  */
 import { type Setting, Settings } from "../../../scenarios/targets/store/settings.ts";
 
-export { type Store, type StoreNode, type StoreNodes, store } from "../../../scenarios/targets/store/store.ts";
+export type { Core, CoreCaller, CoreClient, CoreFile, CoreHost } from "../../../scenarios/targets/store/core.ts";
+export {
+  type CoreStore,
+  type Store,
+  type StoreNode,
+  type StoreNodes,
+  store,
+} from "../../../scenarios/targets/store/store.ts";
 
 /** `host/load.ts` sets it. */
 const evaluation = globalThis as { readonly faultline?: Pick<Settings, "setting"> };

@@ -57,6 +57,10 @@ interface Known {
 
 /** @param name the text of `--target` @throws OptionError */
 export function storeTarget(name: string, store: LoadedStore, { buildGo, ...setup }: Given): Target {
+  if (store.isCore) {
+    const remedy = "use faultline sim, or give the store file of a server around that core";
+    throw new OptionError(`${store.file.name} names a core, which has no process to drill; ${remedy}`);
+  }
   if (!store.has.includes("start")) {
     throw new OptionError(`${store.file.name}: store.start: is missing; add it, or name the file in a nodes file`);
   }

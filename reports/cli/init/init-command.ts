@@ -9,7 +9,7 @@ import { newCommand, runVerb } from "../../host/command.ts";
 import { faultlineLine } from "../../host/command-line.ts";
 import { exitCodes, UsageError } from "../../host/exit-code.ts";
 import { createDirectory, writingTo } from "../../host/output.ts";
-import { folderTemplate, inProcessTemplate, servicesTemplate, storeTemplate } from "./templates.ts";
+import { coreTemplate, folderTemplate, inProcessTemplate, servicesTemplate, storeTemplate } from "./templates.ts";
 
 interface NewFile {
   readonly path: string;
@@ -30,11 +30,28 @@ export type DiscoverNodes = (host: {
 }) => Promise<NodesDraft>;
 
 interface InitFlags {
+  readonly core?: boolean;
   readonly inProcess?: boolean;
   readonly services?: boolean;
   readonly nodes?: string;
   readonly unit?: string;
 }
+
+const withVitest = (): string => "npm install -D vitest fast-check && npx vitest run";
+const simulating = (target: string, ...flags: string[]): string => faultlineLine(["sim", ...flags, "--target", target]);
+
+/** The examples that a flag selects. Each is a folder. */
+const folders = {
+  services: { flag: "--services", name: "visits", files: () => servicesTemplate, next: simulating },
+  inProcess: { flag: "--in-process", name: "register", files: inProcessTemplate, next: withVitest },
+  core: {
+    flag: "--core",
+    name: "paxos",
+    files: coreTemplate,
+    next: (target: string) => simulating(`${target.replace(/\/$/, "")}/messages.ts`, "--no-keep-going"),
+  },
+} as const;
+type Folder = (typeof folders)[keyof typeof folders];
 
 const examples = `
 Examples:
@@ -42,6 +59,7 @@ Examples:
   faultline init --services visits
   faultline init kv.ts
   faultline init --in-process register
+  faultline init --core paxos
   faultline init --nodes admin@etcd1 staging.yaml
 `;
 
@@ -52,19 +70,19 @@ export function runInit(argv: readonly string[], discover: DiscoverNodes): Promi
     .argument("<NAME>", "a new or empty folder, or a new file that ends in .ts (with --nodes, in .yaml)")
     .option("--services", "write a test of services, whose example needs Redis")
     .option("--in-process", "write a folder with nodes in TypeScript, their store file and a test for vitest")
+    .option("--core", "write a folder with a protocol without I/O, its thin server, and tests of both")
     .option("--nodes <login>", "write the nodes file of your etcd cluster; it only reads this one host, over ssh")
     .option("--unit <name>", "with --nodes: the unit, container or static pod, if the host runs several members")
     .addHelpText("after", examples);
-  return runVerb(program, argv, (name: string, { services, inProcess, nodes: login, unit }: InitFlags) => {
-    if (inProcess && (services || login !== undefined))
-      throw new UsageError(
-        `--in-process and ${services ? "--services" : "--nodes"} write different examples; give only one`,
-      );
+  return runVerb(program, argv, (name: string, flags: InitFlags) => {
+    const { nodes: login, unit } = flags;
+    const chosen = (["inProcess", "core", "services"] as const).filter((it) => flags[it]).map((it) => folders[it]);
+    const given = [...chosen.map(({ flag }) => flag), ...(login === undefined ? [] : ["--nodes"])];
+    if (given.length > 1) throw new UsageError(`${given.join(" and ")} write different examples; give only one`);
     if (login === undefined) {
       if (unit !== undefined) throw new UsageError("--unit applies only to a nodes file; add --nodes USER@HOST");
-      return init(name, services, inProcess);
+      return init(name, chosen[0]);
     }
-    if (services) throw new UsageError("--nodes writes a nodes file, and --services a folder; give only one");
     return initNodes(name, () => discover({ login, unit }));
   });
 }
@@ -83,15 +101,15 @@ async function initNodes(path: string, draft: () => Promise<NodesDraft>): Promis
 
 const existsAlready = (name: string) => new UsageError(`${name} exists already: give another name, or move it aside`);
 
-function init(name: string, services: boolean | undefined, inProcess: boolean | undefined): number {
+function init(name: string, folder: Folder | undefined): number {
   if (name === "") throw new UsageError("the name is empty: give one such as crash-test or kv.ts");
   if (name.includes(":"))
     throw new UsageError(`${name}: a colon begins the settings of --target; give a name without one`);
   // Without a slash, a name such as redis would mean the built-in target.
   const target = /^\.{0,2}\//.test(name) ? name : `./${name}`;
   const isStore = namesStore(target);
-  if (isStore && services) throw new UsageError(`${name}: --services writes a folder; give a name such as visits`);
-  if (isStore && inProcess) throw new UsageError(`${name}: --in-process writes a folder; give a name such as register`);
+  if (isStore && folder)
+    throw new UsageError(`${name}: ${folder.flag} writes a folder; give a name such as ${folder.name}`);
   if (isStore && !/\.m?ts$/.test(name))
     throw new UsageError(`${name}: the first store file is a module in TypeScript; give a name that ends in .ts`);
   const path = normalize(name);
@@ -102,19 +120,15 @@ function init(name: string, services: boolean | undefined, inProcess: boolean | 
   if (!isFree) throw existsAlready(name);
   const files = isStore
     ? [{ path, text: storeTemplate(), mode: 0o666 }]
-    : Object.entries(inProcess ? inProcessTemplate() : services ? servicesTemplate : folderTemplate).map(
-        ([file, text]) => ({
-          path: join(path, file),
-          text,
-          mode: text.startsWith("#!") ? 0o777 : 0o666,
-        }),
-      );
+    : Object.entries(folder?.files() ?? folderTemplate).map(([file, text]) => ({
+        path: join(path, file),
+        text,
+        mode: text.startsWith("#!") ? 0o777 : 0o666,
+      }));
   createAll(files);
   const next = isStore
     ? `fill in its three numbered parts, then run ${faultlineLine(["sim", "--search-runs", "10", "--target", target])}`
-    : inProcess
-      ? "npm install -D vitest fast-check && npx vitest run"
-      : faultlineLine(["sim", "--target", target]);
+    : (folder?.next ?? simulating)(target);
   process.stdout.write(`${files.map((file) => `wrote    ${file.path}\n`).join("")}next     ${next}\n`);
   return exitCodes.passed;
 }

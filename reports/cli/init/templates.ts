@@ -68,11 +68,14 @@ esac
 /** A first store file. Until it has the command of a server, it fails with a request for that. */
 export const storeTemplate = (): string => readFileSync(join(root, "sim/examples/store.ts.template"), "utf8");
 
-/** The files of a first test of nodes in TypeScript, by name. Its server has a marked bug. */
-export const inProcessTemplate = (): Record<string, string> =>
+const filesOf = (example: string, names: readonly string[]): Record<string, string> =>
   Object.fromEntries(
-    ["server.ts", "kv.ts", "kv.test.ts"].map((name) => [
-      name,
-      readFileSync(join(root, `sim/examples/in-process/${name}.template`), "utf8"),
-    ]),
+    names.map((name) => [name, readFileSync(join(root, `sim/examples/${example}/${name}.template`), "utf8")]),
   );
+
+/** The files of a first test of nodes in TypeScript, by name. Its server has a marked bug. */
+export const inProcessTemplate = () => filesOf("in-process", ["server.ts", "kv.ts", "kv.test.ts"]);
+
+/** A core with a marked bug, its server, a store file for each of the two, and their tests. */
+export const coreTemplate = () =>
+  filesOf("core", ["core.ts", "messages.ts", "server.ts", "sockets.ts", "core.test.ts"]);

@@ -36,6 +36,8 @@ interface Attempt {
   state: "new" | "running" | "ended";
   failure?: { readonly thrown: unknown };
   overrun?: TimeLimitError;
+  /** Only for `watch`: the number of the present step, and its value at the last look. */
+  readonly steps?: { readonly now: () => number; last: number };
 }
 
 // A sandbox replaces these later.
@@ -101,6 +103,30 @@ export class CpuLimit {
     if (attempt.failure !== undefined) throw attempt.failure.thrown;
   }
 
+  /**
+   * Limits each step of work that goes on over many turns of the event loop. A step must run inside a promise job, because
+   * a termination ends there. Its error is then thrown as an uncaught one.
+   *
+   * @returns a function that ends the limit
+   */
+  watch(cpuMs: number, now: () => number): () => void {
+    assert(this.#attempt === undefined, "limits do not nest");
+    const { count, cpuMsMax, realMsMax } = this.#watched;
+    const [limits, steps] = [
+      { cpuMs, realMs: 2 ** 31 - 1 },
+      { now, last: -1 },
+    ];
+    this.#attempt = { work: () => undefined, limits, beganCpuMs: 0, state: "running", steps };
+    // It looks early, to learn which step is running.
+    cpuMsMax[0] = 0;
+    realMsMax[0] = limits.realMs;
+    Atomics.add(count, 0, 1);
+    return () => {
+      Atomics.add(count, 0, 1);
+      this.#attempt = undefined;
+    };
+  }
+
   /** The work has made progress, so its CPU time counts from now. */
   renew(): void {
     if (this.#attempt !== undefined) this.#attempt.beganCpuMs = cpuNowMs();
@@ -124,14 +150,22 @@ export class CpuLimit {
   #mustStop(count: number, realMs: number): boolean {
     const attempt = this.#attempt;
     if (attempt?.state !== "running" || attempt.overrun !== undefined || count !== this.#watched.count[0]) return false;
+    const { steps } = attempt;
+    if (steps !== undefined && steps.last !== steps.now()) {
+      steps.last = steps.now();
+      this.renew();
+    }
     const { limits, beganCpuMs } = attempt;
     if (cpuNowMs() - beganCpuMs >= limits.cpuMs) attempt.overrun = new TimeLimitError(limits.cpuMs, "CPU");
     else if (realMs >= limits.realMs) attempt.overrun = new TimeLimitError(limits.realMs, "real");
     else return false;
     Atomics.store(this.#watched.isStopping, 0, 1);
     // If the work runs promise jobs, V8 ends the termination with them. Node runs the ticks next.
+    const { overrun } = attempt;
     nextTick(() => {
-      if (this.#attempt === attempt) throw attempt.overrun;
+      // The later steps have their own limits.
+      if (steps !== undefined) delete attempt.overrun;
+      if (this.#attempt === attempt) throw overrun;
     });
     return true;
   }
@@ -148,6 +182,10 @@ export function startWatchdog(): CpuLimit {
 /** As `CpuLimit.run`. Under a debugger there is no limit, because the work may rest at a breakpoint for any time. */
 export const runWithin = (limits: TimeLimits, work: () => void): void =>
   inspectorUrl() === undefined ? startWatchdog().run(work, limits) : work();
+
+/** As `CpuLimit.watch`, and without a limit under a debugger. */
+export const watchSteps = (cpuMs: number, now: () => number): (() => void) =>
+  inspectorUrl() === undefined ? startWatchdog().watch(cpuMs, now) : () => undefined;
 
 function newestContextId(session: Session, name: string): number {
   const ids: number[] = [];

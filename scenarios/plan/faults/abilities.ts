@@ -98,6 +98,12 @@ const rows = {
     on: "none",
     because: "only the simulator of a folder with services hits one connection at one send",
   },
+  messages: {
+    title: "single messages",
+    sim: "special",
+    on: "none",
+    because: "only the simulator of a store file with a core sees whole messages",
+  },
   threadPool: {
     title: "late file calls",
     sim: "special",

@@ -3,12 +3,14 @@
  * the decision whether a drill can make a fault all follow from its rows. If a world cannot make a fault, it records it
  * in the history as "skipped".
  */
+
 import { byTag, type Fields, objectOf, oneOfTexts, type Shape, type ValuesOf } from "../../shape.ts";
 import { type Ability, abilities, type DrilledTargets } from "./abilities.ts";
 import { clockFaults } from "./clock.ts";
 import { controlFaults } from "./control.ts";
 import { diskFaults } from "./disk.ts";
 import type { FaultHarm, FaultTraits } from "./fault-traits.ts";
+import { messageFaults } from "./messages.ts";
 import { networkFaults } from "./network.ts";
 import { operatorFaults } from "./operator.ts";
 import { processFaults } from "./processes.ts";
@@ -20,6 +22,7 @@ export type { FaultTarget, LinkParameters } from "./fault-fields.ts";
 const rows = {
   ...processFaults,
   ...networkFaults,
+  ...messageFaults,
   ...diskFaults,
   ...storedDataFaults,
   ...clockFaults,
@@ -37,6 +40,9 @@ export type FaultOf<Names extends FaultName> = {
 export type Fault = FaultOf<FaultName>;
 /** A fault that waits for a critical moment at a member, and repairs itself. */
 export type Interrupt = FaultOf<"interrupt">;
+
+export type MessageFault = FaultOf<keyof typeof messageFaults>;
+export const isMessageFault = (fault: Fault): fault is MessageFault => Object.hasOwn(messageFaults, fault.fault);
 
 /** The names of the faults that have these traits. */
 export type FaultWith<Traits extends Partial<FaultTraits>> = {

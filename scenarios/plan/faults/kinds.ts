@@ -20,6 +20,8 @@ const ofPrograms = {
   home: "only the clients of etcd get it, in simulate and faultline run",
 } as const;
 
+const ofCores = { folders: "never", nodes: "never", home: "only a store file with a core gets it" } as const;
+
 const rows = {
   kill: { meaning: "a node is killed", folders: "points", nodes: "always" },
   powerLoss: { meaning: "a node is killed and can lose unsynced data", folders: "points", nodes: "allow" },
@@ -46,6 +48,10 @@ const rows = {
     nodes: "never",
     home: "only the client of a store file gets it",
   },
+  lostMessage: { meaning: "a single message is lost", ...ofCores },
+  lateMessage: { meaning: "a single message arrives late, behind later ones", ...ofCores },
+  repeatedMessage: { meaning: "a single message of a node arrives twice", ...ofCores },
+  repeatedRequest: { meaning: "the request of a client arrives twice", ...ofCores },
   slowDisk: { meaning: "calls to a disk take longer", folders: "rounds", nodes: "never" },
   failedWrite: { meaning: "a change of a file fails", folders: "points", nodes: "never" },
   failedSync: { meaning: "a sync fails", folders: "points", nodes: "never" },

@@ -83,6 +83,11 @@ function methodsAt(atMs: number) {
     silenceConnections: (target: FaultTarget, how: Options<"silenceConnections"> = {}) =>
       planned({ fault: "silenceConnections", target, ...how }),
     delayLink: (link: Omit<FaultOf<"delayLink">, "fault">) => planned({ fault: "delayLink", ...link }),
+    /** `from` and `to` are a node, "all" or "client". Only a core gets this fault and the next two. */
+    loseMessage: (message: Omit<FaultOf<"loseMessage">, "fault">) => planned({ fault: "loseMessage", ...message }),
+    delayMessage: (message: Omit<FaultOf<"delayMessage">, "fault">) => planned({ fault: "delayMessage", ...message }),
+    repeatMessage: (message: Omit<FaultOf<"repeatMessage">, "fault">) =>
+      planned({ fault: "repeatMessage", ...message }),
     /** By default all of them. */
     lagConnections: (target: FaultTarget, how: Options<"lagConnections"> = {}) =>
       planned({ fault: "lagConnections", target, percent: 100, ...how }),

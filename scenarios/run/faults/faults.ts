@@ -1,6 +1,7 @@
 /*
  * Makes the faults of a run, in the simulator and in drills. `makers/` has one file for each subject of the table of faults.
  */
+
 import type { Fault, FaultName, FaultOf } from "../../plan/faults/faults.ts";
 import type { CriticalMoment } from "../../plan/faults/moments.ts";
 import { ElectionWatch } from "../elections.ts";
@@ -15,6 +16,7 @@ import { clockMakers } from "./makers/clock.ts";
 import { cancel, controlMakers } from "./makers/control.ts";
 import { diskMakers } from "./makers/disk.ts";
 import type { Makers, Run, TableWorld } from "./makers/maker.ts";
+import { messageMakers } from "./makers/messages.ts";
 import { networkMakers } from "./makers/network.ts";
 import { operatorMakers } from "./makers/operator.ts";
 import { processMakers, restartIfHealed } from "./makers/processes.ts";
@@ -23,6 +25,7 @@ import { storedDataMakers } from "./makers/stored-data.ts";
 const makers: Makers<FaultName> = {
   ...processMakers,
   ...networkMakers,
+  ...messageMakers,
   ...diskMakers,
   ...storedDataMakers,
   ...clockMakers,

@@ -4,7 +4,7 @@
  */
 
 import type { Random } from "../../../core/index.ts";
-import type { Fault, FaultOf, Interrupt, LinkParameters } from "../../plan/faults/faults.ts";
+import type { Fault, FaultOf, Interrupt, LinkParameters, MessageFault } from "../../plan/faults/faults.ts";
 import type { End } from "../process-ends.ts";
 import type { OnMissedLimit } from "../run-on.ts";
 import type { MemberChange } from "../session/operator.ts";
@@ -150,6 +150,8 @@ export interface OwnFaults {
   delayLink?(link: Link, delayMs: number): void;
   lagConnections?(name: string, percent: number): void;
   hitConnection?(link: Link, fault: FaultOf<"dropReply" | "delayRequest">): void;
+  /** @param report gets the result when the fault has hit a message, or has ended without one */
+  hitMessages?(fault: MessageFault, report: (result: FaultResult) => void): void;
   stall?(name: string, fault: FaultOf<"stall">): void;
   failpoint?(name: string, fault: FaultOf<"failpoint">): Work<FaultResult | undefined>;
   lateFileCalls?(name: string, fault: FaultOf<"lateFileCalls">): void;

@@ -6,7 +6,7 @@ import { unreachable } from "../../../core/index.ts";
 import type { DiskUse } from "../../disk/disk-use.ts";
 import type { CallEvent, FaultEvent, HistoryEvent, ReturnEvent } from "../../history/history.ts";
 import { answerWrote } from "../../history/operations.ts";
-import { type Fault, type FaultName, faultsWith, faultTable } from "../../plan/faults/faults.ts";
+import { type Fault, type FaultName, faultsWith, faultTable, isRepair } from "../../plan/faults/faults.ts";
 
 /** What a world has seen of the members up to some moment. */
 export interface Signs {
@@ -64,7 +64,8 @@ export function faultsWithoutEffect(made: readonly MadeFault[], run: ObservedRun
   const writes = calls.filter(({ returned }) => returned.outcome === "ok" && answerWrote(returned.answer) === true);
   const lacks = new Map<MadeFault, Lack>();
   for (const [position, one] of made.entries()) {
-    const repair = made.slice(position + 1).find((later) => repairs(later, one));
+    const needsRepair = one.isUnproven || (one.signs !== undefined && !losesPower(one.fault) && !isRepair(one.fault));
+    const repair = needsRepair ? made.find((later, at) => at > position && repairs(later, one)) : undefined;
     const lack = one.isUnproven
       ? unnoticed(one, repair, { calls, history: run.history })
       : losesPower(one.fault)

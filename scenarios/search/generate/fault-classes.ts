@@ -1,14 +1,16 @@
 /*
  * The random faults of each kind: those that a user gets by naming the kind, and those from which every search chooses.
  */
+
 import { assert, type Random } from "../../../core/index.ts";
 import type { Ability } from "../../plan/faults/abilities.ts";
 import { type FaultField, milliseconds, type PromisedFault } from "../../plan/faults/fault-fields.ts";
 import type { FaultMenu } from "../../plan/faults/fault-names.ts";
-import type { Fault, FaultName, FaultWith, KindOf, PlannedFault } from "../../plan/faults/faults.ts";
+import type { Fault, FaultName, FaultWith, KindOf, MessageFault, PlannedFault } from "../../plan/faults/faults.ts";
 import { faultNames, faultShape, faultTable, repairOf } from "../../plan/faults/faults.ts";
 import type { CountedKind } from "../../plan/faults/kinds.ts";
 import { allKinds } from "../../plan/faults/kinds.ts";
+import { anyClient, anyNode } from "../../plan/faults/messages.ts";
 import { at } from "../../plan/faults/timeline.ts";
 import type { WorldProfile } from "../../plan/profile.ts";
 import type { GenerationContext } from "../../plan/scenario.ts";
@@ -94,6 +96,15 @@ type RowOf<Kind extends CountedKind> = KindRow<ClassesOf<FaultWith<{ kind: Kind 
 
 const ofStores = { promise: undefined, searched: "only the rounds of a store have it" };
 const ofPoints = { named: "it needs a point", searched: "only the points of a folder have it" };
+const betweenNodes = { from: anyNode, to: anyNode };
+const ofCores = (kind: CountedKind, faultOf: (byMs: number) => MessageFault) => ({
+  promise: undefined,
+  searched: "each run of a core draws its own mix of them",
+  named: only(kind, ({ fromMs, untilMs }, { random }) => {
+    const share = { percent: anyMagnitude(random, { min: 5, max: 100 }), forMs: untilMs - fromMs };
+    return [{ atMs: fromMs, fault: { ...faultOf(anyMagnitude(random, { min: 10, max: 2_000 })), ...share } }];
+  }),
+});
 
 const rows: { readonly [Kind in KindOf<FaultName>]: RowOf<Kind> } = {
   // Stores get their crashes from `sequenceClasses`.
@@ -124,6 +135,15 @@ const rows: { readonly [Kind in KindOf<FaultName>]: RowOf<Kind> } = {
     named: [anyValues("silenceConnections")],
     searched: { silenceConnections: anyValues },
   },
+  lostMessage: ofCores("lostMessage", () => ({ fault: "loseMessage", ...betweenNodes })),
+  lateMessage: ofCores("lateMessage", (byMs) => ({ fault: "delayMessage", ...betweenNodes, byMs })),
+  repeatedMessage: ofCores("repeatedMessage", (byMs) => ({ fault: "repeatMessage", ...betweenNodes, byMs })),
+  repeatedRequest: ofCores("repeatedRequest", (byMs) => ({
+    fault: "repeatMessage",
+    from: anyClient,
+    to: anyNode,
+    byMs,
+  })),
   lostReply: ofPoints,
   lateRequest: ofPoints,
   dropClient: { ...ofStores, named: only("dropClient", ({ fromMs }) => [at(fromMs).dropClient("all")]) },

@@ -32,6 +32,7 @@ import {
 } from "../../workloads/index.ts";
 import { lastingPromiseOf, lastingPromises, type Offer, type Probes } from "../../workloads/workload.ts";
 import { contractFields, contractOf, excepts } from "./contract.ts";
+import { coreShape, fieldsOfProcesses } from "./core.ts";
 import { type Settings, textsOfSettings, type VariedSettings } from "./settings.ts";
 import type { Store, StoreNode } from "./store.ts";
 
@@ -43,13 +44,14 @@ export const storePromises = [...workloads.flatMap(({ promises }) => promises), 
 
 /** The data of a store, and the names of its optional functions. */
 export interface StoreFacts
-  extends Omit<Store, "nodes" | "connect" | "operations" | "invariants" | (typeof storeFunctions)[number]>,
+  extends Omit<Store, "nodes" | "connect" | "core" | "operations" | "invariants" | (typeof storeFunctions)[number]>,
     Pick<Offer, "hasEdits">,
     Pick<Baseline, "withoutFailover" | "withoutDeletes" | "itemBytesMax" | "refusedValue" | "writesAtEachNode"> {
   /** Of all groups together. */
   readonly nodes: number;
   /** The group of each node. Absent: the file names none. */
   readonly groups?: readonly string[];
+  readonly isCore?: true;
   /** Their names. */
   readonly operations?: readonly string[];
   readonly invariants?: readonly string[];
@@ -107,6 +109,7 @@ const storeShape = objectOf(
     logs: listOf(logPattern),
     go: goPackages,
     inProcess: trueOrFalse,
+    core: coreShape,
     absent: listOf(name),
     allowErrors: listOf(name),
     ...Object.fromEntries(storeFunctions.filter(isOfFile).map((each) => [each, aFunction])),
@@ -121,8 +124,9 @@ const storeShape = objectOf(
  * @throws an error that names the wrong part
  */
 export function validStore(exported: { readonly default?: Store }, settings: Settings): Store {
-  const described = exported.default;
-  if (described === undefined) throw new Error("the file has no default export; write: export default store({ … })");
+  if (exported.default === undefined)
+    throw new Error("the file has no default export; write: export default store({ … })");
+  const described = completedCore(exported.default);
   const given = isRecord(described) && Object.entries(described).filter(([, value]) => value !== undefined);
   const issue = storeShape(given ? Object.fromEntries(given) : described, "store");
   if (issue !== undefined) throw new Error(issueText(issue));
@@ -131,6 +135,20 @@ export function validStore(exported: { readonly default?: Store }, settings: Set
   if (problem !== undefined) throw new Error(problem);
   // `factsOf` takes it with the other data.
   return settings.varied === undefined ? expanded : Object.assign({ varied: settings.varied }, expanded);
+}
+
+/** Gives a file with a core the fields that all other code expects. Its world replaces the two functions. */
+function completedCore(described: Store): Store {
+  if (!isRecord(described) || described.core === undefined) return described;
+  const foreign = fieldsOfProcesses.find((field) => described[field] !== undefined);
+  if (foreign !== undefined) {
+    const remedy = foreign === "isLeader" || foreign === "start" ? "move it into core" : "remove it";
+    throw new Error(`store.${foreign}: a file with a core has no processes and no connections; ${remedy}`);
+  }
+  const refuse = (): never => {
+    throw new Error("a core runs only in the simulator");
+  };
+  return { ...described, ports: ["messages"], connect: refuse, ...(described.core?.isLeader && { isLeader: refuse }) };
 }
 
 /** Replaces the parts of a file that hold several functions, such as its model, by those that a world calls. */
@@ -220,7 +238,7 @@ export function problemOfVaried(facts: StoreFacts, usual: StoreFacts, planned: P
 
 export function factsOf(described: Store): StoreFacts {
   const data = Object.entries(described).filter(
-    ([key, value]) => typeof value !== "function" && !(key in contractFields),
+    ([key, value]) => typeof value !== "function" && key !== "core" && !(key in contractFields),
   );
   const { nodes, ports, promises, operations, invariants } = described;
   const has = storeFunctions.filter((each) => Reflect.get(described, each) !== undefined);
@@ -231,6 +249,7 @@ export function factsOf(described: Store): StoreFacts {
     ports,
     promises,
     has,
+    ...(described.core && { isCore: true }),
     ...(operations && { operations: Object.keys(operations) }),
     ...(invariants && { invariants: Object.keys(invariants) }),
   };
@@ -256,6 +275,10 @@ export function checksOfStates(store: StoreFacts): readonly string[] {
   ];
   return stated.filter((check) => !excepts(store, check));
 }
+
+/** Whether no answer may depend on the node that gives it. */
+export const isLinearizable = ({ promises, has, hasEdits }: StoreFacts): boolean =>
+  promises.includes("linearizable-reads") || (has.includes("model") && !hasEdits && !has.includes("read"));
 
 /** Without groups, all nodes form one. */
 export function positionsByGroup({ nodes, groups = [] }: StoreFacts): readonly (readonly number[])[] {

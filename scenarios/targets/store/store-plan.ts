@@ -6,8 +6,9 @@
 
 import type { Random } from "../../../core/index.ts";
 import { isRole } from "../../plan/faults/fault-fields.ts";
-import { type Fault, isRepair } from "../../plan/faults/faults.ts";
+import { type Fault, isMessageFault, isRepair } from "../../plan/faults/faults.ts";
 import { withoutPowerLoss } from "../../plan/faults/interrupt-faults.ts";
+import { anyClient } from "../../plan/faults/messages.ts";
 import type { CriticalMoment } from "../../plan/faults/moments.ts";
 import { coreTarget, type Plan } from "../../plan/plan.ts";
 import { type Pace, profiles } from "../../plan/profile.ts";
@@ -64,7 +65,9 @@ export function planOnStore(
   const { checks } = load;
   const { fileSystem = store.fileSystem } = plan;
   return {
-    ...{ format, version, scenario, seed, link, syncMs, faults, watches: [] },
+    ...{ format, version, scenario, seed, syncMs, faults, watches: [] },
+    // Each message that a core misses belongs to a fault, which its file can exclude, and which a report shows.
+    link: store.isCore ? { ...link, lossPpm: 0, duplicatePpm: 0, reorderPpm: 0 } : link,
     ...(features && { features }),
     ...(plan.isWritten && { isWritten: true }),
     ...(plan.settings && { settings: plan.settings }),
@@ -104,6 +107,10 @@ function faultOn(planned: Fault, store: StoreFacts, plan: Pick<Plan, "scenario" 
     if (target === "all" || target === "self" || (role >= 0 && knowsRoles)) return target;
     return names[(role >= 0 ? plan.seed + role : Number(target.slice(1)) - 1) % names.length] ?? target;
   };
+  if (isMessageFault(fault)) {
+    const endOf = (end: string): string => (end === anyClient ? end : nodeOf(end));
+    return [{ ...fault, from: endOf(fault.from), to: endOf(fault.to) }];
+  }
   if ("from" in fault) return [{ ...fault, from: nodeOf(fault.from), to: nodeOf(fault.to) }];
   if (fault.fault === "partition") {
     const groups = fault.groups

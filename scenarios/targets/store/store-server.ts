@@ -98,7 +98,7 @@ export class StoreServer implements Server {
     this.store = store;
     this.states = {
       raft: withoutStates(store.promises.includes("raft")),
-      invariants: withoutStates(store.invariants !== undefined, ", and only with inProcess"),
+      invariants: withoutStates(store.invariants !== undefined, ", and only with a core or inProcess"),
       ...world.states,
     };
     this.names = names;
@@ -240,8 +240,10 @@ export class StoreServer implements Server {
       (it) => it.type === "call" && it.operation.op === "deleteRange" && violation.calls.includes(it.id),
     );
     // A deleted key that returns is a typical bug of replicas that merge, so no advice hides it.
-    const [name, legalIf] =
-      hasDelete && !["progress", "final-writes", "convergence"].includes(check)
+    const isRepeated = violation.calls.length > 0 && history.some(repeatsRequest);
+    const [name, legalIf] = isRepeated
+      ? ["repeatedRequest", "your clients never send a request twice"]
+      : hasDelete && !["progress", "final-writes", "convergence"].includes(check)
         ? ["deletes", "remove promises less than a write"]
         : violation.hasGivenUp
           ? [exitsPart, "the node exits on purpose and expects a supervisor"]
@@ -308,6 +310,13 @@ export class StoreServer implements Server {
     return [...this.names.keys()].filter((node) => this.#world.isRunning(node));
   }
 }
+
+/** Only a fault of a single message counts, as in a shrunk run. */
+const repeatsRequest = (event: HistoryEvent): boolean =>
+  event.type === "fault" &&
+  event.fault === "repeatMessage" &&
+  event.result === "done" &&
+  event.detail.startsWith("the request");
 
 /** The exception comes last, because it switches most of the check off. */
 function remedyWithout(away: readonly string[], { operations, has }: StoreFacts): string {

@@ -8,6 +8,7 @@ import type { DamageKind, PromisedFault } from "../../plan/faults/fault-fields.t
 import type { Invariant } from "../../run/invariants/observed.ts";
 import type { WorkloadFile, WorkloadPromise } from "../../workloads/index.ts";
 import type { Awaitable } from "../../workloads/workload.ts";
+import type { Core, CoreClient, fieldsOfProcesses } from "./core.ts";
 
 /** One node of the store. Its addresses are the same for clients and for other nodes. */
 export interface StoreNode<Port extends string = string> {
@@ -104,6 +105,8 @@ export interface Store<Port extends string = string, Client = unknown, State = u
    * debugger reaches it. If a node needs a real process, all nodes run as native guests instead.
    */
   readonly inProcess?: boolean;
+  /** See {@link CoreStore}. */
+  readonly core?: Core;
   /**
    * With `inProcess`: the paths, packages, addons and programs that your real machines lack too. Their absence then
    * excuses no failure. A folder stands for all files in it.
@@ -145,7 +148,19 @@ export interface Store<Port extends string = string, Client = unknown, State = u
   isNotDone?(error: Error & { readonly code?: unknown }): boolean;
 }
 
+/** A store whose nodes are a core: a protocol without I/O, which gets single messages and a small disk. */
+export interface CoreStore<Node = unknown, Message = unknown, Request = unknown, Answer = unknown, State = unknown>
+  extends Omit<Store<string, CoreClient<Request, Answer>, State>, "core" | (typeof fieldsOfProcesses)[number]> {
+  readonly core: Core<Node, Message, Request, Answer>;
+}
+
 /** Gives the description of a store its types. Make it the default export of the file. */
-export const store = <const Port extends string, Client, State = unknown>(
+export function store<Node, Message, Request, Answer, State = unknown>(
+  description: CoreStore<Node, Message, Request, Answer, State>,
+): CoreStore<Node, Message, Request, Answer, State>;
+export function store<const Port extends string, Client, State = unknown>(
   description: Store<Port, Client, State>,
-): Store<Port, Client, State> => description;
+): Store<Port, Client, State>;
+export function store(description: object): object {
+  return description;
+}

@@ -167,12 +167,23 @@ export class Link {
 
   /** One time for each copy of a datagram that arrives. A slow link drops those that find a long backlog. */
   datagramArrivalsNs(sentNs: number, sizeBytes: number): readonly number[] {
-    const { maxDelayNs, lossPpm, duplicatePpm = 0, reorderPpm = 0 } = this.settings;
+    const { lossPpm, duplicatePpm = 0 } = this.settings;
     if (this.#busyUntilNs > sentNs + backlogNsMax) return [];
     const leftNs = this.#send(sentNs, sizeBytes);
     const length = this.#happens(lossPpm) ? 0 : this.#happens(duplicatePpm) ? 2 : 1;
-    const delayNs = (): number => this.#delayNs(maxDelayNs * (this.#happens(reorderPpm) ? reorderFactor : 1));
-    return length === 1 ? [leftNs + delayNs()] : Array.from({ length }, () => leftNs + delayNs());
+    if (length === 0) return [];
+    const firstNs = leftNs + this.#datagramDelayNs();
+    return length === 1 ? [firstNs] : [firstNs, leftNs + this.#datagramDelayNs()];
+  }
+
+  #datagramDelayNs(): number {
+    const { maxDelayNs, reorderPpm = 0 } = this.settings;
+    return this.#delayNs(maxDelayNs * (this.#happens(reorderPpm) ? reorderFactor : 1));
+  }
+
+  /** Whether `pass` would deliver a datagram at once. */
+  get isOpen(): boolean {
+    return this.#state === "open" && !this.#isReceiverOff;
   }
 
   /** Delivers a datagram now if the link is open, or after its clog. */

@@ -8,9 +8,7 @@
  */
 
 import childProcess from "node:child_process";
-import { Console } from "node:console";
 import os from "node:os";
-import { Writable } from "node:stream";
 import type { Plan, PlannedStore } from "../../../scenarios/plan/plan.ts";
 import type { Timeline } from "../../machine/timeline.ts";
 import { probeForProcesses } from "../in-process/globals.ts";
@@ -22,6 +20,7 @@ import { fetchInternals, untilParserIsCompiled } from "../internals/fetch.ts";
 import { nativeFiles } from "../internals/files.ts";
 import { clientSocketInternals } from "../internals/sockets.ts";
 import { randomIntCache, seededBoundaries } from "../internals/undici-random.ts";
+import { consoleOf } from "../sandbox/console.ts";
 import { detectEscapes } from "../sandbox/escapes.ts";
 import { isQueuedFileRequest, queueFileRequests } from "../sandbox/file-requests.ts";
 import { Http2Turns } from "../sandbox/http2-turns.ts";
@@ -226,12 +225,4 @@ export class ClientSandbox {
     while (this.#http2.needsTurn);
     for (const restore of this.#restorers.reverse()) restore();
   }
-}
-
-function consoleOf(onLine: SandboxObserver["onLine"]): Console {
-  const write = (chunk: Buffer, _encoding: string, done: () => void): void => {
-    onLine(String(chunk).replace(/\n$/, ""));
-    done();
-  };
-  return new Console(new Writable({ write }));
 }

@@ -9,9 +9,6 @@ import type { Faultline } from "../../../scenarios/run/invariants/observed.ts";
 import { describeValue } from "../../../scenarios/shape.ts";
 import { ownPlaceOf, placesOf } from "../sandbox/escapes.ts";
 import { readOnly } from "../sandbox/read-only.ts";
-import type { ScriptProcess } from "./loop/process.ts";
-import type { OwnProperties, View } from "./own-properties.ts";
-import type { ScriptProgram } from "./program.ts";
 
 /** Where the states go. */
 export interface StateReader {
@@ -22,8 +19,14 @@ export interface StateReader {
   fail(mistake: Mistake, place?: string): void;
 }
 
-interface Offer {
-  readonly process: ScriptProcess;
+/** What it needs of the process of a node. */
+interface Observed {
+  readonly machine: { readonly name: string };
+  readonly hasEnded: boolean;
+}
+
+interface Offer<View> {
+  readonly process: Observed;
   readonly view: View;
   readonly stateOf: () => unknown;
   /** Of the call of `observe`. */
@@ -32,21 +35,26 @@ interface Offer {
   isTimed: boolean;
 }
 
-/** It reads nothing until it has a reader. */
-export class Observation {
-  reader: StateReader | undefined;
-  readonly #properties: OwnProperties;
-  /** By the name of the node. */
-  readonly #offers = new Map<string, Offer>();
-  /** The node whose function is running. Undefined while the invariants of the store file run. */
-  #reading: Offer | undefined;
+/** Shows the globals of one process, or else those of the store file. */
+interface Views<View> {
+  show(view: View | undefined): void;
+}
 
-  constructor(properties: OwnProperties) {
+/** It reads nothing until it has a reader. */
+export class Observation<View = unknown> {
+  reader: StateReader | undefined;
+  readonly #properties: Views<View>;
+  /** By the name of the node. */
+  readonly #offers = new Map<string, Offer<View>>();
+  /** The node whose function is running. Undefined while the invariants of the store file run. */
+  #reading: Offer<View> | undefined;
+
+  constructor(properties: Views<View>) {
     this.#properties = properties;
   }
 
   /** The global `faultline` of a new process. */
-  globalOf(process: ScriptProcess, view: View, program: ScriptProgram): Faultline {
+  globalOf(process: Observed, view: View, program: { readonly caller: string | undefined }): Faultline {
     return {
       observe: (stateOf) => {
         const { reader } = this;
@@ -61,7 +69,7 @@ export class Observation {
   }
 
   /** Call it when the ticks and promise jobs of a callback have run, with the view of that process. */
-  afterCallback(process: ScriptProcess): void {
+  afterCallback(process: Observed): void {
     const { name } = process.machine;
     const [invariants, offer] = [this.reader?.invariants, this.#offers.get(name)];
     if (invariants === undefined || offer?.process !== process || this.reader?.isOver()) return;
@@ -91,14 +99,14 @@ export class Observation {
     return true;
   }
 
-  #read(offer: Offer, invariants: Invariants): void {
+  #read(offer: Offer<View>, invariants: Invariants): void {
     this.#reading = offer;
     readOnly.hasReadClock = false;
     invariants.note(offer.process.machine.name, attempt("its function", offer.stateOf));
     offer.isTimed = readOnly.hasReadClock;
   }
 
-  #checkOwn(last: Offer, invariants: Invariants): void {
+  #checkOwn(last: Offer<View>, invariants: Invariants): void {
     for (const [name, offer] of this.#offers) {
       if (offer.process.hasEnded) invariants.ended(name);
       else if (offer.isTimed && offer !== last) {
@@ -112,7 +120,7 @@ export class Observation {
   }
 
   /** Call it with the view of that node, which maps a stack to its sources. */
-  #fail(mistake: Mistake, offer: Offer | undefined): void {
+  #fail(mistake: Mistake, offer: Offer<View> | undefined): void {
     const { reader } = this;
     this.reader = undefined;
     if (offer === undefined) return void reader?.fail(mistake);

@@ -49,7 +49,7 @@ export class ScriptProgram {
       this.#files.set(path, new CompiledFile(path, module, script.path));
     if (inspector.url() === undefined) return;
     for (const file of this.#files.values()) file.showToDebugger();
-    compileFunction("// The sources of the nodes are loaded. Set breakpoints, and continue.\ndebugger;")();
+    pauseForBreakpoints();
   }
 
   static of(script: NodeScript): ScriptProgram {
@@ -147,3 +147,6 @@ function stackBy(prepare: ScriptProgram["stackOf"]): string {
   Object.assign(Error, { stackTraceLimit, prepareStackTrace });
   return stack;
 }
+
+export const pauseForBreakpoints = (): void =>
+  compileFunction("// The sources of the nodes are loaded. Set breakpoints, and continue.\ndebugger;")();

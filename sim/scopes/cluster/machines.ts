@@ -45,6 +45,7 @@ const lacks: { readonly [ability: string]: string | undefined } = {
   connections: "only the services of a folder have this fault",
   reads: "only the machines of a folder have this fault",
   clients: "only the client of a store file has this fault",
+  messages: "only the core of a store file has this fault",
   operations: "only a store file defines operations",
 } satisfies Record<AbilityWith<"programs" | "special">, unknown>;
 

@@ -26,11 +26,11 @@ export class Roles {
     const node = this.#nodes[position];
     const process = node?.process;
     const leads = yield* this.#leads(position, timeoutMs);
-    if (leads !== undefined && node?.isRunning && node.process === process) this.#note(node, leads);
+    if (leads !== undefined && node?.isRunning && node.process === process) this.note(node, leads);
     return leads;
   }
 
-  #note(node: GuestNode, leads: boolean): void {
+  note(node: GuestNode, leads: boolean): void {
     if (node.process === undefined || this.#answers.get(node.process) === leads) return;
     this.#answers.set(node.process, leads);
     node.believe({ role: leads ? "leader" : "follower", term: 0 });

@@ -22,11 +22,13 @@ import { isTrial } from "../../../scenarios/targets/store/trial/trial.ts";
 import type { RunResult, Snapshot, Source } from "../../../scenarios/verdict/run-result.ts";
 import type { Project } from "../../linux/files/project.ts";
 import { bytesText } from "../../world/repetition.ts";
-import type { GuestServer } from "../../world/server.ts";
+import type { CoreMessages, GuestServer } from "../../world/server.ts";
 import type { Stage } from "../../world/stage.ts";
 import type { Decoder } from "../../world/trace-recorder.ts";
+import type { CoreNode } from "./core-node.ts";
 import { nativeHashOf } from "./native-programs.ts";
-import { type NodeParts, StoreNode } from "./node.ts";
+import type { NodeParts, StoreNode } from "./node.ts";
+import type { Programs } from "./programs.ts";
 import { projectFilesOf } from "./project-files.ts";
 import { Roles } from "./roles.ts";
 import { watchSnapshots } from "./snapshots.ts";
@@ -35,7 +37,10 @@ import type { StoredScript } from "./store-script.ts";
 
 export interface StoreParts extends Pick<StoredScript, "target" | "facts" | "untested"> {
   readonly file: StoreSource;
-  readonly nodes: readonly Omit<NodeParts, "stopMs">[];
+  readonly nodesOf: (shared: Pick<NodeParts, "stopMs" | "states" | "absences">) => readonly (StoreNode | CoreNode)[];
+  /** Absent for a core, which has the next field. */
+  readonly programs?: Programs | undefined;
+  readonly messages?: CoreMessages;
   readonly call: StoreCall;
   readonly states: NodeStates | undefined;
 }
@@ -43,7 +48,8 @@ export interface StoreParts extends Pick<StoredScript, "target" | "facts" | "unt
 const shownLinesMax = 15;
 
 export class GuestStore extends StoreServer implements GuestServer {
-  readonly nodes: readonly StoreNode[];
+  readonly nodes: readonly (StoreNode | CoreNode)[];
+  readonly messages: CoreMessages | undefined;
   readonly origin: GuestServer["origin"];
   readonly hasThreadPools: boolean;
   readonly budgetTerms: BudgetTerms;
@@ -54,16 +60,14 @@ export class GuestStore extends StoreServer implements GuestServer {
   readonly #project: Project | undefined;
   readonly #readByScripts: ReadonlyMap<string, Source["use"]>;
   readonly #slowCallsMs: number[];
-  readonly #roles: Roles | undefined;
+  readonly #roles: Roles;
+  /** A core tells its role after each callback. */
+  readonly #asksRoles: boolean;
 
   constructor(stage: Stage, { target, facts, file, call, untested, states, ...parts }: StoreParts) {
     const { plan, timeline, random } = stage;
     const absences = new Absences(facts.absent);
-    const shared = { stopMs: facts.limits?.stopMs, states, absences };
-    const nodes = plan.members.flatMap((planned, position) => {
-      const node = parts.nodes[position];
-      return node === undefined ? [] : new StoreNode(stage, planned, { ...node, ...shared });
-    });
+    const nodes = parts.nodesOf({ stopMs: facts.limits?.stopMs, states, absences });
     const slowCallsMs: number[] = [];
     const timedCall: StoreCall = (method, node, args, done, late) => {
       const beganMs = timeline.nowMs;
@@ -91,7 +95,8 @@ export class GuestStore extends StoreServer implements GuestServer {
     this.absences = absences;
     this.hasThreadPools = storeIn(plan)?.inProcess === true;
     this.budgetTerms = termsOfStore(facts.limits, editableFileOf(file.name));
-    const programs = parts.nodes[0]?.programs;
+    const { programs } = parts;
+    this.messages = parts.messages;
     this.#project = programs?.project ?? programs?.inProcess?.project;
     this.#readByScripts = programs?.inProcess?.host.read ?? new Map();
     this.#slowCallsMs = slowCallsMs;
@@ -99,9 +104,8 @@ export class GuestStore extends StoreServer implements GuestServer {
     this.snapshots = watchSnapshots(nodes, stage.nowMs);
     this.origin = { target, tested: testedOf(target, plan), startRevision: unreported };
     this.#untested = storeIn(plan)?.baseline?.doesNotRepeat ? [...untested, repetitionGap] : untested;
-    this.#roles = facts.has.includes("isLeader")
-      ? new Roles(nodes, (node, limitMs) => super.leads(node, limitMs))
-      : undefined;
+    this.#roles = new Roles(nodes, (node, limitMs) => super.leads(node, limitMs));
+    this.#asksRoles = facts.has.includes("isLeader") && !facts.isCore;
   }
 
   *start(): Work<string | undefined> {
@@ -135,18 +139,22 @@ export class GuestStore extends StoreServer implements GuestServer {
   /** The page shows the roles, so they are also asked for between the faults. */
   begin(): void {
     const everyMs = (this.#stage.plan.asksSeldom ? 5 : 1) * Math.max(answerMs, failoverMsOf(this.store) >> 1);
-    if (this.#roles !== undefined)
-      this.#stage.timeline.later(everyMs, () => launch(this.learnRoles(), () => this.begin()));
+    if (this.#asksRoles) this.#stage.timeline.later(everyMs, () => launch(this.learnRoles(), () => this.begin()));
   }
 
   *learnRoles(): Work {
-    if (this.#roles !== undefined) yield* this.#roles.learn(answerMs);
+    if (this.#asksRoles) yield* this.#roles.learn(answerMs);
+  }
+
+  noteRole(position: number, leads: boolean): void {
+    const node = this.nodes[position];
+    if (node !== undefined) this.#roles.note(node, leads);
   }
 
   /** Also records the role when a check asks for it. Shrinking needs to know the leader at the beginning of a round. */
   override leads(node: number, timeoutMs: number): Work<boolean | undefined> {
     const isNoted = this.#stage.plan.audits?.includes("checkpoints");
-    return (isNoted && this.#roles?.ask(node, timeoutMs)) || super.leads(node, timeoutMs);
+    return (isNoted && this.#asksRoles && this.#roles.ask(node, timeoutMs)) || super.leads(node, timeoutMs);
   }
 
   takeSlowCallMs(): number | undefined {
@@ -171,7 +179,7 @@ function testedOf(program: string, plan: Plan): GuestServer["origin"]["tested"] 
   const versions = store?.native?.version ? [store.native.version] : [...new Set(builds.map(({ version }) => version))];
   const installed = store?.native
     ? [`native, programs ${nativeHashOf(store.native)}`]
-    : store?.inProcess
+    : store?.inProcess || store?.isCore
       ? [`in this process, code ${store.hash}`]
       : [];
   const binary = [...builds.map(({ command, hash }) => `${command}, build ${hash}`), ...installed].join("; ");

@@ -40,7 +40,11 @@ export interface NodeStates {
 }
 
 /** For nodes with `inProcess`. Gives the observation its reader. @param store as this run has evaluated it */
-export function observedStatesOf(store: Store, surroundings: Surroundings, observation: Observation): NodeStates {
+export function observedStatesOf(
+  store: Store,
+  surroundings: Surroundings,
+  observation: Pick<Observation, "reader">,
+): NodeStates {
   const { stage, file, world, fail, guard } = surroundings;
   const invariants = new Invariants({
     ...watchedRunOf(store, stage),
@@ -126,7 +130,7 @@ function watchedRunOf(store: Store, { plan, nowMs }: Stage): WatchedRun {
 const isOver = ({ world }: Surroundings): boolean => world()?.run.outcome !== undefined;
 
 /** Call it after a complete run. @throws BuildError if its checks have had nothing to look at */
-export function requireStates({ reader }: Observation, file: StoreSource): void {
+export function requireStates({ reader }: Pick<Observation, "reader">, file: StoreSource, remedy?: string): void {
   if (reader === undefined || reader.invariants.hasStates || !reader.invariants.needsStates) return;
   const { hasOwn, hasOffers } = reader.invariants;
   const [stated, state] = hasOwn
@@ -134,6 +138,7 @@ export function requireStates({ reader }: Observation, file: StoreSource): void 
     : ['promises "raft"', "({ id, term, vote, isLeader, commit, lastIndex, termAt })"];
   const problem = hasOffers
     ? "the function that its nodes give to observe never returns a state; write observe(() => ({ … }))"
-    : `no node calls observe; add globalThis.faultline?.observe(() => ${state}) to the node`;
+    : (remedy?.replace("STATE", state) ??
+      `no node calls observe; add globalThis.faultline?.observe(() => ${state}) to the node`);
   throw new BuildError(`${file.name} ${stated}, but ${problem}`);
 }

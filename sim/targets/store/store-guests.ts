@@ -79,6 +79,11 @@ const buildOf = ({ source, command, version, hash }: Required<Omit<Build, "nativ
 export async function guestsOfStore(order: StoreOrder, kind: GuestChoice): Promise<StoreGuests> {
   const { target, name, facts, nodes } = order;
   const { go = {} } = facts;
+  if (facts.isCore && (kind === "wasm" || kind === "native"))
+    throw new UsageError(
+      `${name} names a core, which runs only in the simulator's process; leave out the kind of guest`,
+    );
+  if (facts.isCore) return { builds: [], untested: [], sources: [] };
   requireUse(order);
   if (facts.inProcess && kind !== "wasm") return scriptGuests(order, kind);
   if (kind === "process")

@@ -31,10 +31,10 @@ import { EscapeError } from "../../node/sandbox/escapes.ts";
 import type { ServerKind } from "../../world/server.ts";
 import { GuestWorld, type WorldOptions } from "../../world/world.ts";
 import { firstOf, initialized, wallMsFor } from "./first-start.ts";
-import type { NodeParts } from "./node.ts";
+import { type NodeParts, StoreNode } from "./node.ts";
 import { clientsIp, ipOf, nodesOf, prepareNodes } from "./preparation.ts";
 import { nativePrograms, whyNotWebAssembly, withCompiledFiles } from "./programs.ts";
-import { GuestStore } from "./server.ts";
+import { GuestStore, type StoreParts } from "./server.ts";
 import { observedStatesOf, printedStatesOf, requireStates, withRequiredStates } from "./states.ts";
 import type { StoredScript, StoreScript } from "./store-script.ts";
 
@@ -48,6 +48,18 @@ export const drillAdvice = (target: string): string =>
   `to test it on real processes, run: faultline drill --search-s 300 --target ${shellWord(target)}`;
 
 const printedLines = { inLog: 2_000, inError: 10 };
+
+/** Evaluates the file with the settings of the plan. @throws BuildError */
+export function evaluatedFor({ script, stored }: SimulatedStore, { settings }: Plan): Store {
+  try {
+    const store = script.evaluate(settings);
+    const problem = problemOfVaried(factsOf(store), stored.facts, settings);
+    if (problem !== undefined) throw new Error(problem);
+    return store;
+  } catch (thrown) {
+    throw new BuildError(errorText(errorOf("load", thrown), script));
+  }
+}
 
 export class StoreRun {
   readonly #store: SimulatedStore;
@@ -98,11 +110,11 @@ export class StoreRun {
 
   async #createWorld(options: WorldOptions): Promise<GuestWorld<GuestStore>> {
     const { stored, script: file } = this.#store;
-    const store = this.#evaluate();
+    const store = evaluatedFor(this.#store, this.#plan);
     const nodes = await this.#nodesOf(store);
     const hosts = new Map(nodesOf(store).flatMap(({ name, host }, at) => [name, host].map((each) => [each, ipOf(at)])));
     const call = this.#callOf(store);
-    const parts = { ...stored, facts: withBaseline(stored.facts, storeIn(this.#plan)?.baseline), file, nodes, call };
+    const parts = { ...stored, facts: withBaseline(stored.facts, storeIn(this.#plan)?.baseline), file, call };
     const fail = (text: string): void => {
       this.#failure ??= text;
     };
@@ -112,24 +124,16 @@ export class StoreRun {
       const states = stored.scripts
         ? observedStatesOf(store, surroundings, this.#sandbox.scripts.observation)
         : withRequiredStates(store, this.#plan, printedStatesOf(store, surroundings));
-      return new GuestStore(stage, { ...parts, states });
+      const nodesOn: StoreParts["nodesOf"] = (shared) =>
+        stage.plan.members.flatMap((planned, position) => {
+          const node = nodes[position];
+          return node === undefined ? [] : new StoreNode(stage, planned, { ...node, ...shared });
+        });
+      return new GuestStore(stage, { ...parts, states, nodesOf: nodesOn, programs: nodes[0]?.programs });
     };
     const world = new GuestWorld(this.#plan, { name: "store", create }, options);
     this.#world = world;
     return world;
-  }
-
-  #evaluate(): Store {
-    const { script, stored } = this.#store;
-    const { settings } = this.#plan;
-    try {
-      const store = script.evaluate(settings);
-      const problem = problemOfVaried(factsOf(store), stored.facts, settings);
-      if (problem !== undefined) throw new Error(problem);
-      return store;
-    } catch (thrown) {
-      throw new BuildError(errorText(errorOf("load", thrown), script));
-    }
   }
 
   /** The results return through the timeline, so that no error of the world counts as one of the file. */
@@ -213,7 +217,7 @@ export class StoreRun {
       checkRun(recorder.history, { ...this.#plan, checks: ["progress"] })[0]?.verdict === "violated";
     if (outcome === undefined || (outcome.missing.length === 0 && !lacksProgress())) return;
     let isDecided = false;
-    const fresh = waitFor<StoreCall>((done) => done(this.#callOf(this.#evaluate())));
+    const fresh = waitFor<StoreCall>((done) => done(this.#callOf(evaluatedFor(this.#store, this.#plan))));
     launch(world.server.stuckCall(fresh), (name) => {
       isDecided = true;
       if (name !== undefined) this.#failure ??= stuckCallText(this.#store.script.name, name);

@@ -4,6 +4,7 @@
  */
 
 import { existsSync, readFileSync } from "node:fs";
+import { url as inspectorUrl } from "node:inspector";
 import { createRequire, SourceMap } from "node:module";
 import { resolve } from "node:path";
 import { compileFunction } from "node:vm";
@@ -68,9 +69,17 @@ export class StoreScript implements StoreSource {
     const ofNode = createRequire(path);
     const require = (name: string): unknown =>
       name === "faultline" ? { store, setting: settings.setting } : ofNode(name);
-    this.#run ??= compileFunction(code, ["module", "exports", "require", "$faultlineEntry"], { filename: scriptName });
+    this.#run ??= this.#compiled(code);
     this.#run(module, module.exports, require, path);
     return validStore(module.exports, settings);
+  }
+
+  /** A debugger gets the sources. */
+  #compiled(code: string): ReturnType<typeof compileFunction> {
+    const map = () =>
+      `\n//# sourceMappingURL=data:application/json;base64,${Buffer.from(this.#bundled.sourceMap).toString("base64")}`;
+    const parameters = ["module", "exports", "require", "$faultlineEntry"];
+    return compileFunction(inspectorUrl() === undefined ? code : code + map(), parameters, { filename: scriptName });
   }
 
   readonly placeOf = (stack: string): string =>

@@ -43,7 +43,7 @@ export async function storeTargetOf(text: string, kind?: GuestChoice): Promise<S
   const ofScripts = Object.values(learned.scripts ?? {}).map((script) => script.hash);
   const store: PlannedStore = learned.scripts
     ? { target, hash: hashOf([hash, ...ofScripts].join()), inProcess: true }
-    : { target, hash, ...(native && { native }), ...(need && { need }) };
+    : { target, hash, ...(facts.isCore && { isCore: true }), ...(native && { native }), ...(need && { need }) };
   keepScript(store, { ...bundled, target: text, facts, ...learned, ...(keptFiles && { keptFiles }) });
   return { kind: "store", store, builds };
 }
@@ -71,7 +71,7 @@ async function evaluated(bundled: StoreCode): Promise<Evaluated> {
       () => script.evaluate(),
     );
     install = store.install;
-    const nodes = await prepareNodes(store, (work) => callUsersCode(() => "it", work));
+    const nodes = store.core ? [] : await prepareNodes(store, (work) => callUsersCode(() => "it", work));
     result = "error" in nodes ? nodes : { facts: factsOf(store), nodes };
   } catch (thrown) {
     result = { error: errorOf("load", thrown) };

@@ -17,14 +17,17 @@ import { hashName, SimRandom } from "../../machine/random.ts";
 import { profileWith } from "../../world/profile.ts";
 import { type Build, optionOfBuild } from "../../world/target.ts";
 import type { GuestSubject } from "../subject.ts";
+import { CoreRun } from "./core-run.ts";
 import { StoreRun } from "./store-run.ts";
 import { keptScript } from "./store-script.ts";
 
 const usualProfile = profileWith("diskDamage", "operations", "clients", "silence");
+const coreProfile = profileWith("operations", "messages");
 const randomOf = (name: string) => new SimRandom(hashName(name));
 
 /** A cluster whose start is costly gets more rounds. Overlapping calls lie mostly in the first round, so they need short runs. */
-function profileOf({ native, inProcess }: PlannedStore, facts: StoreFacts): WorldProfile {
+function profileOf({ native, inProcess, isCore }: PlannedStore, facts: StoreFacts): WorldProfile {
+  if (isCore) return coreProfile;
   const rounds = contendedOf(facts).length > 0 ? 2 : native?.isCostly ? 9 : usualProfile.pace.rounds;
   const abilities = new Set([...usualProfile.abilities, ...(inProcess ? (["threadPool"] as const) : [])]);
   return { ...usualProfile, abilities, pace: { ...usualProfile.pace, rounds } };
@@ -64,12 +67,12 @@ export function storeSubject(store: PlannedStore, builds: readonly Build[]): Omi
       const { plans, ...trial } = trialOf(
         { ...facts, file: { name }, target: stored.target },
         randomOf,
-        store.native?.isCostly,
+        store.native?.isCostly || store.isCore,
       );
       return { ...trial, plans: [withTarget(plans[0]), withTarget(plans[1])] };
     },
     complete: adopt,
     adopt,
-    run: (plan, options, look) => new StoreRun({ stored, script }, plan).run(options, look),
+    run: (plan, options, look) => new (store.isCore ? CoreRun : StoreRun)({ stored, script }, plan).run(options, look),
   };
 }

@@ -1,6 +1,7 @@
 /*
  * The steps and roles that a report shows: only what happened, and each as one plain sentence.
  */
+
 import { appendFileSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -14,6 +15,7 @@ import { allChecks } from "../../../scenarios/check/all.ts";
 import type { FaultEvent, HistoryEvent, RoleEvent } from "../../../scenarios/history/history.ts";
 import { faultText } from "../../../scenarios/plan/faults/fault-text.ts";
 import { faultNames, type PlannedFault } from "../../../scenarios/plan/faults/faults.ts";
+import { messageFaults } from "../../../scenarios/plan/faults/messages.ts";
 
 const members = ["n1", "n2", "n3"];
 const historyOf = (world: "sim" | "real", events: readonly HistoryEvent[]): HistoryEvent[] => [
@@ -134,9 +136,13 @@ test("a drill reads the role of the running process from the whole lines of its 
   expect(after('{"msg":"starting"}\n')).toBeUndefined();
 });
 
-test.each(faultNames)("%s is one sentence, also without its plan", (name) => {
-  expect(faultText(fault(name, ["n1"], "it waits"))).toMatch(/^(?!.*(?:undefined|NaN|: ))\S+( \S+){2,}$/);
-});
+// The detail of a fault of messages is its sentence, because only the world knows the message.
+test.each(faultNames.filter((name) => !(name in messageFaults)))(
+  "%s is one sentence, also without its plan",
+  (name) => {
+    expect(faultText(fault(name, ["n1"], "it waits"))).toMatch(/^(?!.*(?:undefined|NaN|: ))\S+( \S+){2,}$/);
+  },
+);
 
 test("a step does not repeat itself with the detail of its fault", () => {
   const events = [

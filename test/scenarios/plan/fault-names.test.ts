@@ -21,6 +21,7 @@ import { faultsOf, planOf } from "../../../scenarios/targets/client/seeds/seed-p
 import { exceptedGapsOf, folderMenu, isExcepted } from "../../../scenarios/targets/folder/except.ts";
 import { roundsPlanOf, roundsScenarioOf } from "../../../scenarios/targets/folder/search/rounds.ts";
 import { contractFields, exceptionsOf, storeMenu } from "../../../scenarios/targets/store/contract.ts";
+import { kindsOfCores, kindsOfMessages } from "../../../scenarios/targets/store/core.ts";
 import type { StoreFacts } from "../../../scenarios/targets/store/facts.ts";
 import { possibilitiesOfStore } from "../../../scenarios/targets/store/search/repertoire.ts";
 import { storeScenario } from "../../../scenarios/targets/store/search/store-scenario.ts";
@@ -101,10 +102,10 @@ describe("each name in the result of a store works in its except", () => {
     ...{ operations: ["snapshot"], survivesDamage: ["cutFile"], limits: { stopMs: 1_000, silenceMs: 1_000 } },
   };
   /** Seed 8 has each kind of fault. */
-  function kindsOfSearch(store: StoreFacts): string[] {
-    const plans = [1, 2, 3, 8].map((seed) => {
+  function kindsOfSearch(store: StoreFacts, seeds = [1, 2, 3, 8], profile = world): string[] {
+    const plans = seeds.map((seed) => {
       const random = new SimRandom(seed);
-      const plan = planOnStore(generatePlan(storeScenario(store), { seed, random, world }), store, (it) =>
+      const plan = planOnStore(generatePlan(storeScenario(store), { seed, random, world: profile }), store, (it) =>
         random.fork(it),
       );
       return "problem" in plan ? expect.unreachable(plan.problem) : plan;
@@ -113,7 +114,16 @@ describe("each name in the result of a store works in its except", () => {
   }
 
   test("the menu has exactly the kinds of a search", () => {
-    expect(new Set(storeMenu.kinds)).toEqual(new Set([...kindsOfSearch(facts), "longOutage"]));
+    expect(new Set(storeMenu.kinds)).toEqual(new Set([...kindsOfSearch(facts), "longOutage", ...kindsOfMessages]));
+  });
+
+  test("the search of a core has exactly its kinds, and lacks each one in its except", () => {
+    const seeds = Array.from({ length: 40 }, (_, seed) => seed);
+    const ofCore = { ...world, abilities: new Set([...world.abilities, "messages" as const]) };
+    const kindsWith = (except: Record<string, string>) =>
+      kindsOfSearch({ ...facts, isCore: true, except }, seeds, ofCore);
+    expect(new Set(kindsWith({}))).toEqual(new Set(kindsOfCores));
+    for (const kind of kindsOfMessages) expect(kindsWith({ [kind]: "a reason" })).not.toContain(kind);
   });
 
   test.each(storeMenu.kinds)("%s", (kind) => {

@@ -27,8 +27,11 @@ interface Turns {
   readonly turns: readonly (readonly FaultAt[])[];
 }
 
-/** Each kind that a store can get. "scripted": `eachFault` has rounds of its own for it. */
-function turnsOf(stage: Stage, victim: string): Record<KindOf<FaultWith<{ stores: true }>>, Turns | "scripted"> {
+/** Each kind that a store can get. "scripted": `eachFault` has rounds of its own for it. "ofCores": see core-runs.ts. */
+function turnsOf(
+  stage: Stage,
+  victim: string,
+): Record<KindOf<FaultWith<{ stores: true }>>, Turns | "scripted" | "ofCores"> {
   const { members, operations, unitMs } = stage;
   const briefMs = Math.min(200, 1 + (unitMs >> 5));
   const peers = members.filter((name) => name !== victim);
@@ -62,6 +65,10 @@ function turnsOf(stage: Stage, victim: string): Record<KindOf<FaultWith<{ stores
     clockBack: "scripted",
     dropClient: "scripted",
     damageDisk: "scripted",
+    lostMessage: "ofCores",
+    lateMessage: "ofCores",
+    repeatedMessage: "ofCores",
+    repeatedRequest: "ofCores",
   };
 }
 
@@ -71,7 +78,7 @@ export function eachFault(stage: Stage): Choice[] {
   const victim = anyMember(stage);
   const rows = Object.values(turnsOf(stage, victim));
   const turnsIn = (round: Turns["round"]) =>
-    rows.flatMap((row) => (row !== "scripted" && row.round === round ? row.turns : []));
+    rows.flatMap((row) => (typeof row !== "string" && row.round === round ? row.turns : []));
   const scripted = (script: Part["stepsOf"]): Choice => ({
     by: undefined,
     script,

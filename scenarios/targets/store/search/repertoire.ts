@@ -6,6 +6,7 @@ import { kindsMadeBy, type Possibilities, possibleKinds } from "../../../plan/fa
 import type { DamageKind } from "../../../plan/faults/fault-fields.ts";
 import { type Fault, type FaultName, faultTable } from "../../../plan/faults/faults.ts";
 import { allAbilitiesOf, faultsOfInterrupt } from "../../../plan/faults/interrupt-faults.ts";
+import type { CountedKind } from "../../../plan/faults/kinds.ts";
 import { at } from "../../../plan/faults/timeline.ts";
 import type { WorldProfile } from "../../../plan/profile.ts";
 import { upTo } from "../../../random-values.ts";
@@ -20,6 +21,7 @@ import { bridges, isCrash, type Outage, powerLossesAfterErrors } from "../../../
 import type { FaultClass } from "../../../search/generate/sequence.ts";
 import { operationKind } from "../../../verdict/run-tally.ts";
 import { asksForSilence, excepts, exceptsKind, survives } from "../contract.ts";
+import { kindsOfCores, kindsOfMessages } from "../core.ts";
 import type { StoreFacts } from "../facts.ts";
 import type { StoreFault } from "../store.ts";
 
@@ -85,23 +87,26 @@ export function isPromised(fault: Fault, store: StoreFacts): boolean {
   if (fault.fault === "operation") return store.operations?.includes(fault.name) === true;
   // A power loss that is excluded becomes a kill.
   const kinds = kindsMadeBy(fault).map((kind) => (kind === "powerLoss" ? "kill" : kind));
-  return fitsNodes(fault.fault, store) && !kinds.some((kind) => exceptsKind(store, kind));
+  return fitsNodes(fault.fault, store) && kinds.every((kind) => getsKind(store, kind));
 }
 
 /** The faults that the file allows and the world can make, and the file's operations. */
 export function possibilitiesOfStore(store: StoreFacts, profile: WorldProfile): Possibilities {
   const { survivesDamage = [], operations = [] } = store;
   const faults = possibleKinds(profile, (name, kind) => {
-    if (excepts(store, name) || exceptsKind(store, kind) || !fitsNodes(name, store)) return false;
+    if (excepts(store, name) || !getsKind(store, kind) || !fitsNodes(name, store)) return false;
     if (kind === "damageDisk") return survivesDamage.length > 0;
     return kind !== "operation" || operations.length > 0;
   });
   const canBeAway = faults.some((kind) => kind === "kill" || kind === "pause" || kind === "partition");
   return {
-    faults: [...faults, ...(canBeAway && !excepts(store, "longOutage") ? ["longOutage"] : [])],
+    faults: [...faults, ...(canBeAway && !store.isCore && !excepts(store, "longOutage") ? ["longOutage"] : [])],
     calls: faults.includes("operation") ? operations.map(operationKind) : [],
   };
 }
+
+const getsKind = (store: StoreFacts, kind: CountedKind): boolean =>
+  !exceptsKind(store, kind) && (store.isCore ? kindsOfCores.includes(kind) : !kindsOfMessages.includes(kind));
 
 function fitsNodes(name: FaultName, store: StoreFacts): boolean {
   const [{ traits, repair }, { nodes }] = [faultTable[name], store];

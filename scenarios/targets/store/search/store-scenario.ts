@@ -16,6 +16,7 @@ import { excepts } from "../contract.ts";
 import { largestValueBytesOf } from "../data-limits.ts";
 import type { StoreFacts } from "../facts.ts";
 import { contention } from "./contention.ts";
+import { coreRun } from "./core-runs.ts";
 import { eachFault } from "./each-fault.ts";
 import { longOutages } from "./long-outages.ts";
 import { handovers, hasReplicas, wrongClock } from "./merging.ts";
@@ -58,13 +59,22 @@ const kinds = {
   longOutages: { name: "longOutages", share: 0.25, dueAtRun: 12, choicesOf: longOutages },
   eachPattern: { name: "eachPattern", share: 2, dueAtRun: 10, choicesOf: eachPattern },
   storms: { name: "storms", share: 75, choicesOf: storms },
+  core: { name: "core", share: 50, choicesOf: (stage: Stage) => coreRun(stage, false) },
+  coreStorms: { name: "coreStorms", share: 50, choicesOf: (stage: Stage) => coreRun(stage, true) },
   mixed: { name: "mixed", share: 25, choicesOf: anyChoices },
 } as const;
 
 /** Any eleven seeds in a row have both of these kinds. The number is prime, so that shards get them too. */
 function kindOfSeed(seed: number, store: StoreFacts) {
+  if (store.isCore) return kindOfCore(seed, store);
   if (seed % 11 === 8) return kinds.eachFault;
   return seed % 11 === 10 && !excepts(store, "longOutage") ? kinds.longOutages : undefined;
+}
+
+/** Only the rounds of `failovers` are calm enough for the check `majority`. */
+function kindOfCore(seed: number, store: StoreFacts) {
+  if (seed % 11 === 8 && store.has.includes("isLeader")) return kinds.failovers;
+  return seed % 11 < 5 && store.nodes > 1 && !excepts(store, "interrupt") ? kinds.coreStorms : kinds.core;
 }
 
 /** The first two seeds from this one that can have these kinds. */
@@ -133,7 +143,7 @@ function variantOf(
   repertoire: Repertoire,
 ): Variant {
   const { turn, settings } = outlineOf(random, seed, store, profile);
-  const valueBytes = turn === kinds.restarts ? 1_000 : oneOf(random, [0, 0, 1_000]);
+  const valueBytes = store.isCore ? 0 : turn === kinds.restarts ? 1_000 : oneOf(random, [0, 0, 1_000]);
   const shape = { ...oneOf(random, loadShapes), valueBytes };
   // A restart cures what is wrong in a process, and costs time. Therefore a quarter of the runs have no crash as an outage.
   const gentle = repertoire.outages.filter((by) => !isCrash(by));
@@ -166,7 +176,7 @@ function variantOf(
     ...(settings.length > 0 && { settings: Object.fromEntries(settings) }),
     link: stage.link,
     faults: [...faults, ...(hasReplicas(store) ? wrongClock(stage, faults) : [])],
-    workload: workloadOf(volleys, shape, store, turn.name !== "storms"),
+    workload: workloadOf(volleys, shape, store, turn.name !== "storms" && !store.isCore),
     features: [`rounds/${turn.name}`, ...new Set(choices.flatMap(featuresOf))],
     audits: auditsOf(random.fork("audits"), profile, store, turn.name).filter((name) => !excepts(store, name)),
     durationMs: { sim: untilMs, real: untilMs },
@@ -188,11 +198,12 @@ const auditsOf = (
   store: StoreFacts,
   kind: keyof typeof kinds,
 ): NonNullable<Plan["audits"]> => [
-  "checkpoints",
-  "majority",
+  ...(kind === "core" || kind === "coreStorms" ? [] : (["checkpoints", "majority"] as const)),
   ...(store.promises.includes("linearizable-writes") ? (["agreement"] as const) : []),
   ...((withProbability(random, 10) && !isThorough(kind)) || kind === "failovers" ? (["restarts"] as const) : []),
-  ...((withProbability(random, 25) || isThorough(kind)) && !pace.awaitsRestarts ? (["idle"] as const) : []),
+  ...((withProbability(random, 25) || isThorough(kind)) && !pace.awaitsRestarts && !store.isCore
+    ? (["idle"] as const)
+    : []),
 ];
 
 /** The writes after the healing end with the first one that succeeds. They overwrite no key in which the nodes may differ. */

@@ -18,7 +18,7 @@ export const storms = ({ unitMs }: Stage): Choice[] => [
   { by: undefined, script: storm, victim: "leader", lengthMs: Math.min(40 * unitMs, longOutageMs), parts: [] },
 ];
 
-function storm(scene: Scene): Step[] {
+export function storm(scene: Scene): Step[] {
   const { random, members, unitMs } = scene;
   // Each storm lacks some moves, so that the others follow each other more often.
   const lacking = someOf(random, [...new Set(moveShares)].slice(1), random.below(4));

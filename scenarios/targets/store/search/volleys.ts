@@ -24,6 +24,8 @@ export interface Volley {
   readonly stays?: true;
   /** Each call waits for a new line in the log of its first node. */
   readonly followsLog?: true;
+  /** Absent: `timeoutMs`. */
+  readonly waitsMs?: number;
   readonly firstAt?: PlannedClient["firstAt"];
 }
 
@@ -50,7 +52,10 @@ export function clientsOf(
     const weights = sources.map(({ weight }) => weight);
     const total = weights.reduce((sum, weight) => sum + weight, 0);
     return {
-      ...{ client, home: home ?? random.below(members.length), timeoutMs, failover: stays === undefined },
+      client,
+      home: home ?? random.below(members.length),
+      timeoutMs: volley.waitsMs ?? timeoutMs,
+      failover: stays === undefined,
       ...(followsLog && { followsLog }),
       ...(firstAt && { firstAt }),
       calls: Array.from({ length: calls }).flatMap((_, step) => {

@@ -1,0 +1,141 @@
+/*
+ * Decides which messages the faults of a plan hit. A fault with a duration hits many. Each hit is remembered as a fault
+ * of one message, so that shrinking can keep the few that a failure needs.
+ */
+import { inspect } from "node:util";
+import { type Random, unreachable } from "../../../core/index.ts";
+import type { MessageFault, PlannedFault } from "../../../scenarios/plan/faults/faults.ts";
+import { anyClient, anyNode } from "../../../scenarios/plan/faults/messages.ts";
+import { upTo } from "../../../scenarios/random-values.ts";
+import { type FaultResult, skipped } from "../../../scenarios/run/faults/fault-effect.ts";
+
+/** What the faults see of a message. Its ends are names of nodes, or `anyClient`. */
+export interface Sighting {
+  readonly from: string;
+  readonly to: string;
+  /** The number of earlier messages between these ends in the same millisecond of the history. */
+  readonly position: number;
+  readonly isRare: boolean;
+  readonly body: unknown;
+}
+
+export interface Hit {
+  readonly fault: MessageFault["fault"];
+  readonly byMs: number;
+}
+
+/** It repeats the fields that each message reads, because faults have many shapes. */
+interface Armed extends Required<Pick<MessageFault, "from" | "to" | "percent" | "onlyRare">> {
+  readonly fault: MessageFault;
+  readonly untilMs: number;
+  readonly random: Random;
+  /** Undefined once it has its result. */
+  report: ((result: FaultResult) => void) | undefined;
+  toSkip: number;
+}
+
+const fits = (wanted: string, end: string): boolean => wanted === end || (wanted === anyNode && end !== anyClient);
+
+export class MessageFaults {
+  /** In their order. */
+  readonly hits: PlannedFault[] = [];
+  readonly #random: Random;
+  readonly #nowMs: () => number;
+  #armed: Armed[] = [];
+
+  /** @param nowMs the time of the history */
+  constructor(random: Random, nowMs: () => number) {
+    this.#random = random;
+    this.#nowMs = nowMs;
+  }
+
+  get isIdle(): boolean {
+    return this.#armed.length === 0;
+  }
+
+  /** @param report gets the result at the first hit, or when the fault ends without one */
+  arm(fault: MessageFault, report: (result: FaultResult) => void): void {
+    const nowMs = this.#nowMs();
+    const random =
+      fault.forMs === undefined ? this.#random : this.#random.fork(`${fault.fault}/${fault.from}/${nowMs}`);
+    const { from, to, percent = 100, onlyRare = false, forMs = Infinity, skip: toSkip = 0 } = fault;
+    this.#armed.push({ fault, from, to, percent, onlyRare, untilMs: nowMs + forMs, random, report, toSkip });
+  }
+
+  /** Ends all faults. */
+  disarm(): void {
+    for (const armed of this.#armed.splice(0)) endIdle(armed);
+  }
+
+  /** A message meets at most one fault. */
+  hitOf(message: Sighting, nowMs: number): Hit | undefined {
+    let found: Armed | undefined;
+    for (const armed of this.#armed) {
+      if (nowMs > armed.untilMs) this.#end(armed);
+      else if (fits(armed.from, message.from) && fits(armed.to, message.to) && (message.isRare || !armed.onlyRare)) {
+        const isDue = armed.toSkip-- <= 0 && (armed.percent === 100 || armed.random.below(100) < armed.percent);
+        if (isDue) found ??= armed;
+      }
+    }
+    return found && this.#hit(found, message, nowMs);
+  }
+
+  #hit(armed: Armed, message: Sighting, nowMs: number): Hit {
+    const { fault } = armed;
+    const { from, to, position } = message;
+    const isSingle = fault.forMs === undefined;
+    const byMs = "byMs" in fault ? (isSingle ? fault.byMs : upTo(armed.random, fault.byMs)) : 0;
+    const ends = { from, to, ...(position > 0 && { skip: position }) };
+    const single =
+      fault.fault === "loseMessage" ? { fault: fault.fault, ...ends } : { fault: fault.fault, ...ends, byMs };
+    this.hits.push({ atMs: Math.floor(nowMs), fault: single });
+    armed.report?.({
+      members: [from, to].filter((end) => end !== anyClient),
+      detail: isSingle ? `${subjectOf(message)} ${fateOf(single)}` : seriesText(fault),
+    });
+    armed.report = undefined;
+    if (isSingle) this.#end(armed);
+    return { fault: fault.fault, byMs };
+  }
+
+  #end(armed: Armed): void {
+    this.#armed = this.#armed.filter((other) => other !== armed);
+    endIdle(armed);
+  }
+}
+
+const endIdle = ({ report }: Armed): void => report?.(skipped("it met no message"));
+
+const shown = { breakLength: Infinity, compact: true, depth: 4, maxArrayLength: 8, maxStringLength: 40 } as const;
+export const textOf = (body: unknown): string => inspect(body, shown);
+
+function subjectOf({ from, to, body }: Sighting): string {
+  if (from === anyClient) return `the request ${textOf(body)} to ${to}`;
+  return to === anyClient
+    ? `the answer ${textOf(body)} of ${from}`
+    : `the message ${textOf(body)} from ${from} to ${to}`;
+}
+
+function fateOf(fault: MessageFault, bound = ""): string {
+  switch (fault.fault) {
+    case "loseMessage":
+      return "is lost";
+    case "delayMessage":
+      return `arrives ${bound}${fault.byMs} ms late`;
+    case "repeatMessage":
+      return `arrives again ${bound}${fault.byMs} ms later`;
+    default:
+      return unreachable(fault);
+  }
+}
+
+function seriesText(fault: MessageFault): string {
+  const { from, to, forMs, percent = 100, onlyRare } = fault;
+  const noun = from === anyClient ? "request" : to === anyClient ? "answer" : onlyRare ? "rare message" : "message";
+  const ends = [
+    ["from", from],
+    ["to", to],
+  ].flatMap(([word, end]) => (end === anyNode || end === anyClient ? [] : ` ${word} ${end}`));
+  const chance = percent < 100 ? `, with a chance of ${percent} %` : "";
+  return `for ${forMs} ms, each ${noun}${ends.join("")} ${fateOf(fault, "up to ")}${chance}`;
+}

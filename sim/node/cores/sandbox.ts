@@ -1,0 +1,216 @@
+/*
+ * Runs the cores of one run and their clients in this thread. The global clocks, timers and random numbers are those of
+ * the node whose code is running. It uses only public parts of Node.
+ *
+ * After each event that has run code of the user, its promises must settle before the next one. Node does that between
+ * two immediates, and a batch of them needs only one turn of the event loop.
+ */
+
+import { TimeLimitError, watchSteps } from "../../../reports/host/cpu-limit/cpu-limit.ts";
+import { type Clock, firstWallUs } from "../../machine/clock.ts";
+import { nsPerMs, type Timeline } from "../../machine/timeline.ts";
+import { consoleOf } from "../sandbox/console.ts";
+import { seedRandomSources } from "../sandbox/random-sources.ts";
+import { guarded, noteClockRead, readOnly, refuseChange } from "../sandbox/read-only.ts";
+import { replace } from "../sandbox/replace.ts";
+import { catchUncaught } from "../sandbox/uncaught.ts";
+import { timeoutSignal } from "../sandbox/virtual-time.ts";
+import { replaceWallClock } from "../sandbox/wall-clock.ts";
+
+/** The owner of running code: one process of a node, or the clients. */
+export interface Runner {
+  readonly clock: Clock;
+  random(): number;
+  /** Runs the work in an event of its own, after that time of its clock. */
+  later(delayMs: number, work: () => void): void;
+  print(line: string): void;
+  /** Its code has thrown, or has left a promise rejected. */
+  fail(thrown: unknown): void;
+  /** A callback and its promises have run. */
+  settle(): void;
+}
+
+const realImmediate = setImmediate;
+const resolved = Promise.resolve();
+const stepsPerTurn = 128;
+/** The CPU time of one callback with its promises. */
+const stepMsMax = 5_000;
+/** A loop of immediates must let time pass. */
+const immediateMs = 0.1;
+
+/** As Node's `Timeout`. */
+class Timer {
+  readonly #runner: Runner;
+  readonly #delayMs: number;
+  readonly #work: () => void;
+  readonly #repeats: boolean;
+  /** Only the latest start may fire. */
+  #starts = 0;
+  #isClosed = false;
+
+  constructor(runner: Runner, delayMs: number, work: () => void, repeats = false) {
+    if (readOnly.isOn) refuseChange("uses a timer");
+    this.#runner = runner;
+    this.#delayMs = delayMs;
+    this.#work = work;
+    this.#repeats = repeats;
+    this.refresh();
+  }
+
+  refresh(): this {
+    const start = ++this.#starts;
+    this.#runner.later(this.#delayMs, () => {
+      if (start !== this.#starts || this.#isClosed) return;
+      if (this.#repeats) this.refresh();
+      this.#work();
+    });
+    return this;
+  }
+
+  close(): this {
+    this.#isClosed = true;
+    return this;
+  }
+
+  ref(): this {
+    return this;
+  }
+
+  unref(): this {
+    return this;
+  }
+
+  hasRef(): boolean {
+    return true;
+  }
+}
+
+/** As in Node, a timeout lasts at least a millisecond. */
+export const timeoutMsOf = (given: unknown): number =>
+  Number(given) >= 1 && Number(given) < 2 ** 31 ? Number(given) : 1;
+
+export class CoreSandbox {
+  /** Its code may run until the next event. */
+  running: Runner;
+  readonly #clients: Runner;
+  readonly #timeline: Timeline;
+  readonly #restorers: readonly (() => void)[];
+  #hasRun = true;
+
+  /** Replaces the globals of this thread until `close`. */
+  constructor(seed: number, timeline: Timeline, clients: Runner, onLoop: (overrun: TimeLimitError) => void) {
+    this.running = clients;
+    this.#clients = clients;
+    this.#timeline = timeline;
+    const monotonicNs = (): number => this.#clock().monotonicNs;
+    const hrtime = ([seconds, ns] = [0, 0]): [number, number] => {
+      const sinceNs = monotonicNs() - (seconds * 1e9 + ns);
+      return [Math.floor(sinceNs / 1e9), sinceNs % 1e9];
+    };
+    const timers = this.#timers();
+    this.#restorers = [
+      catchUncaught((thrown) => (thrown instanceof TimeLimitError ? onLoop(thrown) : this.running.fail(thrown))),
+      replace(globalThis, timers),
+      replace(AbortSignal, { timeout: (ms: number) => timeoutSignal(ms, timers.setTimeout) }),
+      ...replaceWallClock(() => Math.floor(this.#clock().wallUs / 1_000)),
+      replace(performance, { now: () => monotonicNs() / nsPerMs, timeOrigin: firstWallUs / 1_000 }),
+      replace(process, {
+        hrtime: Object.assign(hrtime, { bigint: () => BigInt(monotonicNs()) }),
+        uptime: () => monotonicNs() / 1e9,
+        pid: 1,
+        exit: (code: unknown) => {
+          throw new Error(`it calls process.exit(${code ?? ""})`);
+        },
+      }),
+      ...seedRandomSources(seed),
+      replace(Math, { random: guarded(() => this.running.random()) }),
+      replace(globalThis, { console: lazily(() => consoleOf((line) => this.running.print(line))) }),
+    ];
+  }
+
+  /** Whether the code of a node is running, or its promises may still. */
+  get isInNode(): boolean {
+    return this.running !== this.#clients;
+  }
+
+  /** Call it at most for one node in each event. */
+  enter(runner: Runner, work: () => void): void {
+    this.running = runner;
+    this.#hasRun = true;
+    try {
+      work();
+    } catch (thrown) {
+      runner.fail(thrown);
+    }
+  }
+
+  /** Runs the timeline until `isOver`, or until it has no event. @param onTurn runs every few hundred events */
+  run(isOver: () => boolean, onTurn: () => void): Promise<void> {
+    const { promise, resolve, reject } = Promise.withResolvers<void>();
+    let [left, hasEnded] = [0, false];
+    const step = (): void => {
+      if (hasEnded) return;
+      try {
+        hasEnded = !this.#advance(isOver);
+        if (hasEnded) resolve();
+      } catch (error) {
+        hasEnded = true;
+        reject(error);
+      }
+    };
+    // Only inside a promise job can the watchdog end an endless loop without harm to Node.
+    const inJob = (): void => {
+      void resolved.then(step);
+      if (--left === 0 && !hasEnded) turn();
+    };
+    const turn = (): void => {
+      onTurn();
+      for (left = 0; left < stepsPerTurn; left++) realImmediate(inJob);
+    };
+    turn();
+    return promise.finally(watchSteps(stepMsMax, () => this.#timeline.events));
+  }
+
+  close(): void {
+    for (const restore of this.#restorers.toReversed()) restore();
+  }
+
+  /** Runs events until one of them has run code of the user. Returns false if the run is over. */
+  #advance(isOver: () => boolean): boolean {
+    this.running.settle();
+    this.running = this.#clients;
+    for (this.#hasRun = false; !this.#hasRun;) if (isOver() || !this.#timeline.step()) return false;
+    return true;
+  }
+
+  #clock(): Clock {
+    noteClockRead();
+    return this.running.clock;
+  }
+
+  #timers() {
+    type Work = (...values: unknown[]) => void;
+    const clear = (timer: unknown): void => void (timer instanceof Timer && timer.close());
+    return {
+      setTimeout: (work: Work, ms?: number, ...values: unknown[]) =>
+        new Timer(this.running, timeoutMsOf(ms), () => work(...values)),
+      setInterval: (work: Work, ms?: number, ...values: unknown[]) =>
+        new Timer(this.running, timeoutMsOf(ms), () => work(...values), true),
+      setImmediate: (work: Work, ...values: unknown[]) => new Timer(this.running, immediateMs, () => work(...values)),
+      clearTimeout: clear,
+      clearInterval: clear,
+      clearImmediate: clear,
+      queueMicrotask: (work: Work): void => void resolved.then(() => work()),
+    };
+  }
+}
+
+/** Most runs print nothing, and a console takes longer to create than a hundred events. */
+function lazily(create: () => Console): object {
+  let made: Console | undefined;
+  const get = (_: object, name: string | symbol): unknown => {
+    made ??= create();
+    return Reflect.get(made, name);
+  };
+  return new Proxy({}, { get });
+}

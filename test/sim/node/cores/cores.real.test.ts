@@ -1,0 +1,171 @@
+/*
+ * Store files with a core under `faultline sim`: what a core sees of its host, and what comes of its mistakes.
+ */
+import { spawnSync } from "node:child_process";
+import { globSync, readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { describe, expect, test } from "vitest";
+import { builtProgram } from "../../../kit/build.ts";
+import { temporaryFolder } from "../../../kit/temporary-folder.ts";
+
+function faultline(cwd: string, ...words: string[]) {
+  const { status, stdout, stderr } = spawnSync(process.execPath, [builtProgram, ...words], {
+    cwd,
+    encoding: "utf8",
+    timeout: 120_000,
+    killSignal: "SIGKILL",
+  });
+  return { status, text: stdout + stderr };
+}
+
+const fileAt = (folder: string, pattern: string): string =>
+  join(folder, globSync(`reports/out/${pattern}`, { cwd: folder })[0] ?? expect.unreachable(`no file is ${pattern}`));
+
+/** Each node has its own register, which promises nothing. `start` also runs that code. */
+const storeWith = (code: string, fields = ""): string => `
+  import { store } from "faultline";
+  export default store({
+    nodes: 2, failoverMs: 200, promises: [],
+    core: {
+      async start(host) {
+        const node = { values: new Map(), receive() {} };
+        ${code}
+        return node;
+      },
+      receive: (node, message, from) => node.receive(message, from),
+      request: ({ values }, [key, value]) => (value ? values.set(key, value) && true : values.get(key)),
+    },
+    read: (client, key) => client.call([key]),
+    write: (client, key, value) => client.call([key, value]),
+    ${fields}
+  });`;
+
+/** Runs one second with these faults. */
+function runWith(store: string, faults = "") {
+  const scenario = `
+    import { at, scenario } from "faultline";
+    export default scenario({ name: "short", cluster: { voters: 2 }, durationMs: 1000, faults: [${faults}] });`;
+  const folder = temporaryFolder({ "kv.mjs": store, "short.mjs": scenario });
+  const result = faultline(
+    folder,
+    "sim",
+    "--from",
+    "short.mjs",
+    "--seed",
+    "1",
+    "--target",
+    "./kv.mjs",
+    "--verify",
+    "--out",
+    "reports/out",
+  );
+  const logOf = (node: string): string =>
+    faultline(folder, "replay", fileAt(folder, "short*/plan.json"), "--trace")
+      .text.split("\n")
+      .filter((line) => line.includes(` ms ${node} `))
+      .join("\n");
+  return { ...result, logOf };
+}
+
+describe("the example", () => {
+  function example() {
+    const folder = temporaryFolder();
+    expect(faultline(folder, "init", "--core", "paxos").status).toBe(0);
+    return { folder, search: (...flags: string[]) => faultline(folder, "sim", "--jobs", "1", ...flags) };
+  }
+
+  test("shrinks its bug to a repeated request, which the steps, the page and the trace show", () => {
+    const { folder, search } = example();
+    const { status, text } = search("--no-keep-going", "--target", "./paxos/messages.ts");
+    expect([status, text]).toEqual([
+      1,
+      expect.stringMatching(/fault +the request \{ key: .* arrives again \d+ ms later/),
+    ]);
+    expect(text).toContain('except: { "repeatedRequest"');
+    const shrunk = fileAt(folder, "*/shrunk.json");
+    expect(JSON.parse(readFileSync(shrunk, "utf8")).faults).toMatchObject([{ fault: { fault: "repeatMessage" } }]);
+    expect(readFileSync(fileAt(folder, "*/report.html"), "utf8")).toMatch(/n\d→n\d \{ type: .{1,6}accept/);
+    const replayed = faultline(folder, "replay", shrunk, "--trace");
+    expect(replayed).toEqual({ status: 1, text: expect.stringMatching(/n\d→n\d \{ type: 'prepare'/) });
+  });
+
+  test("holds after its repair, with simulated messages and with simulated sockets", () => {
+    const { folder, search } = example();
+    const core = join(folder, "paxos/core.ts");
+    writeFileSync(core, readFileSync(core, "utf8").replace("last.sequence ===", "last.sequence >="));
+    const ofMessages = search("--search-runs", "40", "--verbose", "--target", "./paxos/messages.ts");
+    expect(ofMessages.status, ofMessages.text).toBe(0);
+    for (const kind of ["lostMessage", "lateMessage", "repeatedMessage", "repeatedRequest", "powerLoss", "clockDrift"])
+      expect(ofMessages.text).toMatch(new RegExp(`\\d ${kind}`));
+    const ofSockets = search("crash-recover-all", "--seed", "1", "--target", "./paxos/sockets.ts");
+    expect(ofSockets.status, ofSockets.text).toBe(0);
+  });
+
+  test("is refused by a drill", () => {
+    const drilled = faultline(example().folder, "drill", "leader-killed", "--target", "./paxos/messages.ts");
+    expect(drilled).toEqual({ status: 2, text: expect.stringContaining("names a core") });
+  });
+});
+
+describe("a core", () => {
+  test("gets the global clocks and timers of its node, which a kill ends", () => {
+    const code = `const life = Math.random(); setInterval(() => console.log(life, new Date().getFullYear()), 100);`;
+    const faults = `at(200).kill("n1"), at(300).restart("n1"), at(500).clockJump("n2", 400 * 86_400_000)`;
+    const { status, text, logOf } = runWith(storeWith(code), faults);
+    expect(status, text).toBe(0);
+    const lives = logOf("n1").match(/0\.\d+(?= 2026)/g) ?? [];
+    expect(lives.filter((life, at) => life !== lives[at - 1])).toHaveLength(2);
+    expect([logOf("n1").includes(" 2027"), logOf("n2").includes(" 2027")]).toEqual([false, true]);
+  });
+
+  test("meets the faults of single messages", () => {
+    const code = `
+      let sent = 0;
+      node.receive = (message) => console.log("got", message);
+      if (host.id === 1) setInterval(() => host.send(2, ++sent), 100);`;
+    // The first message comes before the history begins.
+    const ends = `from: "n1", to: "n2"`;
+    const faults = `at(1).loseMessage({ ${ends} }), at(1).delayMessage({ ${ends}, skip: 1, byMs: 150 }), at(1).repeatMessage({ ${ends}, skip: 3, byMs: 10 })`;
+    const { status, text, logOf } = runWith(storeWith(code), faults);
+    expect(status, text).toBe(0);
+    expect(
+      logOf("n2")
+        .match(/(?<=got )\d+/g)
+        ?.slice(0, 5),
+    ).toEqual(["1", "4", "3", "5", "5"]);
+  });
+
+  test.for([
+    ["an exception", `host.after(300, () => { throw new Error("broken timer"); });`, "broken timer"],
+    ["a rejection", `host.after(300, async () => { await 0; throw new Error("broken later"); });`, "broken later"],
+    ["a wrong receiver", `host.after(300, () => host.send("n2", 1));`, "is no id of a node"],
+  ])("crashes with %s", ([, code = "", words = ""]) => {
+    const folder = temporaryFolder({ "kv.mjs": storeWith(code) });
+    const result = faultline(folder, "sim", "--seed", "1", "--no-shrink", "--target", "./kv.mjs");
+    expect(result).toEqual({ status: 1, text: expect.stringContaining(words) });
+  });
+
+  test.for([
+    [
+      "a real file",
+      `process.getBuiltinModule("node:fs").writeFileSync("escaped", "");`,
+      "",
+      /changes a real file at kv.mjs:8/,
+    ],
+    ["a real timer", `process.getBuiltinModule("node:timers").setTimeout(() => {}, 1);`, "", /kv.mjs:8.*real timer/],
+    ["an endless loop", "host.after(300, () => { for (;;); });", "", /callback of n\d .* 5 s of CPU time, at kv.mjs:8/],
+    ["a field of processes", "", `ports: ["http"],`, /store.ports: a file with a core/],
+    ["invariants without observe", "", "invariants: { always: () => true },", /add observe/],
+  ] as const)("is refused with %s", ([, code, fields, words]) => {
+    expect(runWith(storeWith(code, fields))).toMatchObject({ status: 2, text: expect.stringMatching(words) });
+  });
+
+  test("shows its state to invariants", () => {
+    const store = storeWith("", "invariants: { small: (nodes) => nodes.every(({ state }) => state.size < 2) },");
+    const observed = store.replace("receive: (", "observe: ({ values }) => ({ size: values.size }), receive: (");
+    expect(runWith(observed)).toMatchObject({
+      status: 1,
+      text: expect.stringContaining('breaks the invariant "small"'),
+    });
+  });
+});
