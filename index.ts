@@ -20,6 +20,7 @@ export {
   type CoreFile,
   type CoreHost,
   type CoreStore,
+  coreStore,
   type Store,
   type StoreNode,
   type StoreNodes,

@@ -91,7 +91,7 @@ export const installedPackages: Plugin = {
   setup(build) {
     build.onResolve({ filter: /^faultline$/ }, ({ path }) => ({ path, namespace: "store-api" }));
     build.onLoad({ filter: /^/, namespace: "store-api" }, () => ({
-      contents: "export const { store, setting } = globalThis.faultline;",
+      contents: "export const { store, coreStore, setting } = globalThis.faultline;",
     }));
     build.onResolve({ filter: /^[^./]/ }, async (request) => {
       if (isSearch(request) || isBuiltin(request.path)) return undefined;

@@ -7,6 +7,7 @@ import { type Setting, Settings } from "../../../scenarios/targets/store/setting
 export type { Core, CoreCaller, CoreClient, CoreFile, CoreHost } from "../../../scenarios/targets/store/core.ts";
 export {
   type CoreStore,
+  coreStore,
   type Store,
   type StoreNode,
   type StoreNodes,

@@ -31,7 +31,7 @@ export async function loadModel(text: string): Promise<HistoryModel> {
   const settings = new Settings(withSecretValues(named.settings));
   const module: { exports: { default?: unknown } } = { exports: {} };
   const require = (name: string): unknown =>
-    name === "faultline" ? { store, setting: settings.setting } : createRequire(path)(name);
+    name === "faultline" ? { store, coreStore: store, setting: settings.setting } : createRequire(path)(name);
   try {
     const run = compileFunction(compiled.code, ["module", "exports", "require", entryName], { filename: scriptName });
     callUsersCode(

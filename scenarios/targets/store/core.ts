@@ -75,12 +75,7 @@ export const fieldsOfProcesses = [
 ] as const;
 
 /** Only cores get these kinds of faults. */
-export const kindsOfMessages: readonly CountedKind[] = [
-  "lostMessage",
-  "lateMessage",
-  "repeatedMessage",
-  "repeatedRequest",
-];
+export const kindsOfMessages = ["lostMessage", "lateMessage", "repeatedMessage", "repeatedRequest"] as const;
 
 /** A core has no connections and no threads, and its disk reports no errors. */
 export const kindsOfCores: readonly CountedKind[] = [

@@ -155,12 +155,11 @@ export interface CoreStore<Node = unknown, Message = unknown, Request = unknown,
 }
 
 /** Gives the description of a store its types. Make it the default export of the file. */
-export function store<Node, Message, Request, Answer, State = unknown>(
-  description: CoreStore<Node, Message, Request, Answer, State>,
-): CoreStore<Node, Message, Request, Answer, State>;
-export function store<const Port extends string, Client, State = unknown>(
+export const store = <const Port extends string, Client, State = unknown>(
   description: Store<Port, Client, State>,
-): Store<Port, Client, State>;
-export function store(description: object): object {
-  return description;
-}
+): Store<Port, Client, State> => description;
+
+/** As `store`, for a file with a core. An overload would worsen the compiler's errors for all other files. */
+export const coreStore = <Node, Message, Request, Answer, State = unknown>(
+  description: CoreStore<Node, Message, Request, Answer, State>,
+): CoreStore<Node, Message, Request, Answer, State> => description;

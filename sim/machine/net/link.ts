@@ -181,6 +181,10 @@ export class Link {
     return this.#delayNs(maxDelayNs * (this.#happens(reorderPpm) ? reorderFactor : 1));
   }
 
+  get isClogged(): boolean {
+    return this.#state === "clogged";
+  }
+
   /** Whether `pass` would deliver a datagram at once. */
   get isOpen(): boolean {
     return this.#state === "open" && !this.#isReceiverOff;

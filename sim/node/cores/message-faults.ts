@@ -2,8 +2,10 @@
  * Decides which messages the faults of a plan hit. A fault with a duration hits many. Each hit is remembered as a fault
  * of one message, so that shrinking can keep the few that a failure needs.
  */
+
 import { inspect } from "node:util";
 import { type Random, unreachable } from "../../../core/index.ts";
+import { masked } from "../../../reports/host/secrets.ts";
 import type { MessageFault, PlannedFault } from "../../../scenarios/plan/faults/faults.ts";
 import { anyClient, anyNode } from "../../../scenarios/plan/faults/messages.ts";
 import { upTo } from "../../../scenarios/random-values.ts";
@@ -106,8 +108,9 @@ export class MessageFaults {
 
 const endIdle = ({ report }: Armed): void => report?.(skipped("it met no message"));
 
-const shown = { breakLength: Infinity, compact: true, depth: 4, maxArrayLength: 8, maxStringLength: 40 } as const;
-export const textOf = (body: unknown): string => inspect(body, shown);
+const shown = { breakLength: Infinity, compact: true, depth: 4, maxArrayLength: 8, maxStringLength: null } as const;
+/** A secret that is cut off would escape its mask, so long strings are shortened last. */
+export const textOf = (body: unknown): string => masked(inspect(body, shown)).replace(/([^'"\s]{40})[^'"\s]+/g, "$1…");
 
 function subjectOf({ from, to, body }: Sighting): string {
   if (from === anyClient) return `the request ${textOf(body)} to ${to}`;

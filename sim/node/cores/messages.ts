@@ -38,8 +38,8 @@ interface Route {
   /** The millisecond of the history with the last message, and the number of its messages. */
   lastMs: number;
   inLastMs: number;
-  sent: number;
-  delivered: number;
+  /** The deliveries of an ordered link that wait for their turn. */
+  readonly waiting: (() => void)[];
   lastArrivalNs: number;
   /** By type: the last message without its numbers. Only a recorded run has them. */
   readonly outlines: Map<unknown, string>;
@@ -50,8 +50,8 @@ type Deliver<Body> = (body: Body, from: number, to: number) => void;
 /** One copy of a message on its way. */
 interface Copy<Body> {
   readonly route: Route;
-  /** Among the messages of its route. Undefined for a repetition, which may come out of turn. */
-  readonly number: number | undefined;
+  /** It must not overtake another one. A repetition may. */
+  readonly isInTurn: boolean;
   readonly body: Body;
   readonly deliver: Deliver<Body>;
   readonly traceAs: ((kind: "receive") => void) | undefined;
@@ -88,8 +88,7 @@ export class Messages {
         number: from * ips.length + to,
         lastMs: -1,
         inLastMs: 0,
-        sent: 0,
-        delivered: 0,
+        waiting: [],
         lastArrivalNs: 0,
         outlines: new Map(),
       })),
@@ -115,15 +114,20 @@ export class Messages {
     }
     const arrivalsNs = link?.datagramArrivalsNs(timeline.nowNs, messageBytes) ?? [timeline.nowNs + toItselfNs];
     const isSole = arrivalsNs.length === 1 && hit === undefined;
-    const number = ++route.sent;
     for (const drawnNs of arrivalsNs) {
       const atNs = isOrdered ? Math.max(drawnNs, route.lastArrivalNs) : drawnNs;
-      const arrive = this.#arrivalOf({ route, number, body: isSole ? body : copyOf(body), deliver, traceAs });
+      const arrive = this.#arrivalOf({
+        route,
+        isInTurn: isOrdered,
+        body: isSole ? body : copyOf(body),
+        deliver,
+        traceAs,
+      });
       route.lastArrivalNs = atNs;
       if (hit?.fault === "delayMessage") this.#holdBack(atNs, hit, arrive);
       else timeline.at(atNs, arrive);
       if (hit?.fault === "repeatMessage")
-        this.#holdBack(atNs, hit, this.#arrivalOf({ route, number: undefined, body, deliver: repeat, traceAs }));
+        this.#holdBack(atNs, hit, this.#arrivalOf({ route, isInTurn: false, body, deliver: repeat, traceAs }));
     }
     return arrivalsNs.length * (hit?.fault === "repeatMessage" ? 2 : 1);
   }
@@ -135,19 +139,26 @@ export class Messages {
   }
 
   #arrivalOf<Body>(copy: Copy<Body>): () => void {
+    const { route, isInTurn } = copy;
+    const { link } = route;
+    if (isInTurn && link !== undefined) return () => this.#arriveInTurn(route, link, () => this.#deliver(copy));
     return () => {
-      const { link } = copy.route;
       if (link === undefined || link.isOpen) this.#deliver(copy);
       else link.pass(() => this.#deliver(copy));
     };
   }
 
-  #deliver<Body>({ route, number, body, deliver, traceAs }: Copy<Body>): void {
-    const { timeline, isOrdered } = this.#parts;
-    if (isOrdered && number !== undefined) {
-      if (number < route.delivered) return;
-      route.delivered = number;
-    }
+  /** A clogged link releases its messages in any order. So the first arrival delivers all that wait, in their order. */
+  #arriveInTurn({ waiting }: Route, link: Link, deliver: () => void): void {
+    // A cut link loses it.
+    if (link.isOpen || link.isClogged) waiting.push(deliver);
+    link.pass(() => {
+      for (const next of waiting.splice(0)) this.#parts.timeline.later(0, next);
+    });
+  }
+
+  #deliver<Body>({ route, body, deliver, traceAs }: Copy<Body>): void {
+    const { timeline } = this.#parts;
     // A text for each message would take a twentieth of the run, so the digest gets their hash with each answer.
     this.#hash = combine32(this.#hash + route.number, timeline.nowNs);
     if (route.to === anyClient) timeline.note(`${route.from} answers after the messages ${this.#hash}`);

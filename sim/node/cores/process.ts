@@ -15,7 +15,8 @@ import { windowed } from "../../machine/windowed-random.ts";
 import { guarded, noteClockRead, readOnly, refuseChange } from "../sandbox/read-only.ts";
 import { copyOf } from "./copy.ts";
 import type { CoreDisk } from "./disk.ts";
-import { type CoreSandbox, type Runner, timeoutMsOf } from "./sandbox.ts";
+import type { CoreSandbox, Runner } from "./sandbox.ts";
+import { timeoutMsOf } from "./timers.ts";
 
 /** The outcome of one copy of a request. */
 export type Reply = { readonly answer: unknown } | { readonly refusal: unknown };

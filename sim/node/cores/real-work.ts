@@ -7,24 +7,41 @@ import { callersOf, detectEscapes, EscapeError, placeOf } from "../sandbox/escap
 import { replace } from "../sandbox/replace.ts";
 
 /** Reading is harmless, and loading a module needs it. */
-const writing = ["writeFileSync", "appendFileSync", "mkdirSync", "renameSync", "rmSync", "unlinkSync", "fsyncSync"];
+const writing = [
+  ...[
+    "writeFileSync",
+    "appendFileSync",
+    "copyFileSync",
+    "truncateSync",
+    "mkdirSync",
+    "renameSync",
+    "rmSync",
+    "unlinkSync",
+  ],
+  ...["writeSync", "writevSync", "ftruncateSync", "fsyncSync", "fdatasyncSync"],
+];
 const starting = ["execSync", "execFileSync", "spawnSync"];
 
+/** A logger may write to these descriptors. */
+const isOutput = (file: unknown): boolean => file === 1 || file === 2;
+
 /** @returns a function that ends it */
-export function refuseRealWork(refuse: (problem: string) => void): () => void {
-  const refusing = (action: string) =>
-    function refused(): never {
-      refuse(`it ${action}${placeOf(callersOf(refused))}`);
-      throw new Error(`a core must not do that: it ${action}`);
-    };
-  const all = (names: readonly string[], action: string) =>
-    Object.fromEntries(names.map((it) => [it, refusing(action)]));
+export function refuseRealWork(isInNode: () => boolean, refuse: (problem: string) => void): () => void {
+  const guard = (module: object, names: readonly string[], action: string): (() => void) => {
+    const guardedOf = (real: (...given: unknown[]) => unknown) =>
+      function guarded(...given: unknown[]): unknown {
+        if (!isInNode() || isOutput(given[0])) return real(...given);
+        refuse(`it ${action}${placeOf(callersOf(guarded))}`);
+        throw new Error(`a core must not do that: it ${action}`);
+      };
+    return replace(module, Object.fromEntries(names.map((name) => [name, guardedOf(Reflect.get(module, name))])));
+  };
   const restorers = [
-    replace(fs, all(writing, "changes a real file")),
-    replace(childProcess, all(starting, "starts a real process")),
+    guard(fs, writing, "changes a real file"),
+    guard(childProcess, starting, "starts a real process"),
     detectEscapes(
       (error) => refuse(error instanceof EscapeError ? error.problem : String(error)),
-      () => true,
+      isInNode,
       () => undefined,
     ),
   ];

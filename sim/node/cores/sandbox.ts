@@ -11,11 +11,11 @@ import { type Clock, firstWallUs } from "../../machine/clock.ts";
 import { nsPerMs, type Timeline } from "../../machine/timeline.ts";
 import { consoleOf } from "../sandbox/console.ts";
 import { seedRandomSources } from "../sandbox/random-sources.ts";
-import { guarded, noteClockRead, readOnly, refuseChange } from "../sandbox/read-only.ts";
+import { guarded, noteClockRead } from "../sandbox/read-only.ts";
 import { replace } from "../sandbox/replace.ts";
 import { catchUncaught } from "../sandbox/uncaught.ts";
-import { timeoutSignal } from "../sandbox/virtual-time.ts";
 import { replaceWallClock } from "../sandbox/wall-clock.ts";
+import { replaceTimers } from "./timers.ts";
 
 /** The owner of running code: one process of a node, or the clients. */
 export interface Runner {
@@ -35,59 +35,6 @@ const resolved = Promise.resolve();
 const stepsPerTurn = 128;
 /** The CPU time of one callback with its promises. */
 const stepMsMax = 5_000;
-/** A loop of immediates must let time pass. */
-const immediateMs = 0.1;
-
-/** As Node's `Timeout`. */
-class Timer {
-  readonly #runner: Runner;
-  readonly #delayMs: number;
-  readonly #work: () => void;
-  readonly #repeats: boolean;
-  /** Only the latest start may fire. */
-  #starts = 0;
-  #isClosed = false;
-
-  constructor(runner: Runner, delayMs: number, work: () => void, repeats = false) {
-    if (readOnly.isOn) refuseChange("uses a timer");
-    this.#runner = runner;
-    this.#delayMs = delayMs;
-    this.#work = work;
-    this.#repeats = repeats;
-    this.refresh();
-  }
-
-  refresh(): this {
-    const start = ++this.#starts;
-    this.#runner.later(this.#delayMs, () => {
-      if (start !== this.#starts || this.#isClosed) return;
-      if (this.#repeats) this.refresh();
-      this.#work();
-    });
-    return this;
-  }
-
-  close(): this {
-    this.#isClosed = true;
-    return this;
-  }
-
-  ref(): this {
-    return this;
-  }
-
-  unref(): this {
-    return this;
-  }
-
-  hasRef(): boolean {
-    return true;
-  }
-}
-
-/** As in Node, a timeout lasts at least a millisecond. */
-export const timeoutMsOf = (given: unknown): number =>
-  Number(given) >= 1 && Number(given) < 2 ** 31 ? Number(given) : 1;
 
 export class CoreSandbox {
   /** Its code may run until the next event. */
@@ -107,11 +54,9 @@ export class CoreSandbox {
       const sinceNs = monotonicNs() - (seconds * 1e9 + ns);
       return [Math.floor(sinceNs / 1e9), sinceNs % 1e9];
     };
-    const timers = this.#timers();
     this.#restorers = [
       catchUncaught((thrown) => (thrown instanceof TimeLimitError ? onLoop(thrown) : this.running.fail(thrown))),
-      replace(globalThis, timers),
-      replace(AbortSignal, { timeout: (ms: number) => timeoutSignal(ms, timers.setTimeout) }),
+      ...replaceTimers(() => this.running),
       ...replaceWallClock(() => Math.floor(this.#clock().wallUs / 1_000)),
       replace(performance, { now: () => monotonicNs() / nsPerMs, timeOrigin: firstWallUs / 1_000 }),
       replace(process, {
@@ -186,22 +131,6 @@ export class CoreSandbox {
   #clock(): Clock {
     noteClockRead();
     return this.running.clock;
-  }
-
-  #timers() {
-    type Work = (...values: unknown[]) => void;
-    const clear = (timer: unknown): void => void (timer instanceof Timer && timer.close());
-    return {
-      setTimeout: (work: Work, ms?: number, ...values: unknown[]) =>
-        new Timer(this.running, timeoutMsOf(ms), () => work(...values)),
-      setInterval: (work: Work, ms?: number, ...values: unknown[]) =>
-        new Timer(this.running, timeoutMsOf(ms), () => work(...values), true),
-      setImmediate: (work: Work, ...values: unknown[]) => new Timer(this.running, immediateMs, () => work(...values)),
-      clearTimeout: clear,
-      clearInterval: clear,
-      clearImmediate: clear,
-      queueMicrotask: (work: Work): void => void resolved.then(() => work()),
-    };
   }
 }
 

@@ -77,12 +77,19 @@ export class CoreRun {
     const clients = this.#clientsOn(stage);
     const sandbox = new CoreSandbox(plan.seed, timeline, clients, (overrun) => this.#noteLoop(overrun, stage));
     this.#restorers.push(() => sandbox.close());
-    // The baseline run and each reported run are recorded. The other runs would pay much for this.
-    if (isRecorded) this.#restorers.push(refuseRealWork((problem) => this.#refuse(problem)));
+    this.#restorers.push(
+      refuseRealWork(
+        () => sandbox.isInNode,
+        (problem) => this.#refuse(problem),
+      ),
+    );
     const store = evaluatedFor(this.#store, plan);
     const { core } = store;
     assert(core !== undefined, "the file still names a core");
-    if (isRecorded && inspectorUrl() !== undefined) pauseForBreakpoints();
+    if (inspectorUrl() !== undefined && !shownToDebugger.has(file)) {
+      shownToDebugger.add(file);
+      pauseForBreakpoints();
+    }
     const facts = withBaseline(stored.facts, storeIn(plan)?.baseline);
     const faults = new MessageFaults(stage.random.fork("messages"), nowMs);
     const ids = plan.members.map((_, position) => position + 1);
@@ -204,6 +211,7 @@ export class CoreRun {
   }
 }
 
+const shownToDebugger = new WeakSet<object>();
 const printedLinesMax = 2_000;
 
 interface CallParts {

@@ -6,7 +6,8 @@
 import { existsSync, readFileSync } from "node:fs";
 import { url as inspectorUrl } from "node:inspector";
 import { createRequire, SourceMap } from "node:module";
-import { resolve } from "node:path";
+import { dirname, resolve } from "node:path";
+import { pathToFileURL } from "node:url";
 import { compileFunction } from "node:vm";
 import type { Plan, PlannedStore } from "../../../scenarios/plan/plan.ts";
 import { type StoreFacts, validStore } from "../../../scenarios/targets/store/facts.ts";
@@ -68,7 +69,7 @@ export class StoreScript implements StoreSource {
     const [module, settings] = [{ exports: {} }, new Settings(this.#bundled.settings, planned)];
     const ofNode = createRequire(path);
     const require = (name: string): unknown =>
-      name === "faultline" ? { store, setting: settings.setting } : ofNode(name);
+      name === "faultline" ? { store, coreStore: store, setting: settings.setting } : ofNode(name);
     this.#run ??= this.#compiled(code);
     this.#run(module, module.exports, require, path);
     return validStore(module.exports, settings);
@@ -76,8 +77,14 @@ export class StoreScript implements StoreSource {
 
   /** A debugger gets the sources. */
   #compiled(code: string): ReturnType<typeof compileFunction> {
-    const map = () =>
-      `\n//# sourceMappingURL=data:application/json;base64,${Buffer.from(this.#bundled.sourceMap).toString("base64")}`;
+    const map = (): string => {
+      const sourceRoot = pathToFileURL(`${dirname(this.#bundled.path)}/`).href;
+      const text = JSON.stringify({ ...JSON.parse(this.#bundled.sourceMap), sourceRoot });
+      // Vite would take the whole comment for that of Faultline's own bundle.
+      return ["\n//", `sourceMappingURL=data:application/json;base64,${Buffer.from(text).toString("base64")}`].join(
+        "# ",
+      );
+    };
     const parameters = ["module", "exports", "require", "$faultlineEntry"];
     return compileFunction(inspectorUrl() === undefined ? code : code + map(), parameters, { filename: scriptName });
   }

@@ -1,5 +1,5 @@
 // raft.mts as a core. It has no sessions, so its clients must not repeat a request.
-import { type CoreHost, setting, store } from "faultline";
+import { type CoreHost, coreStore, setting } from "faultline";
 import { type Msg, type Op, Raft, type Saved } from "./raft.mts";
 
 const bug = setting("bug", ["none", "read"]);
@@ -12,7 +12,7 @@ function start(host: CoreHost<Msg>) {
   return new Raft(host.id - 1, host.ids.length, { send: (to, msg) => host.send(to + 1, msg), save, load: () => file.read()[0] }, bug);
 }
 
-export default store({
+export default coreStore({
   nodes: 3,
   failoverMs: 300,
   readsAt: "leader",

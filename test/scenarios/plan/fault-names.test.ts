@@ -121,7 +121,7 @@ describe("each name in the result of a store works in its except", () => {
     const seeds = Array.from({ length: 40 }, (_, seed) => seed);
     const ofCore = { ...world, abilities: new Set([...world.abilities, "messages" as const]) };
     const kindsWith = (except: Record<string, string>) =>
-      kindsOfSearch({ ...facts, isCore: true, except }, seeds, ofCore);
+      kindsOfSearch({ ...facts, isCore: true, survivesDamage: [], except }, seeds, ofCore);
     expect(new Set(kindsWith({}))).toEqual(new Set(kindsOfCores));
     for (const kind of kindsOfMessages) expect(kindsWith({ [kind]: "a reason" })).not.toContain(kind);
   });

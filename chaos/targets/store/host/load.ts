@@ -17,6 +17,6 @@ export interface StoreCode {
 /** @throws the file's own error, or one that names the wrong part */
 export async function loadStore(file: StoreCode): Promise<Store> {
   const settings = new Settings(file.settings, file.planned);
-  Object.assign(globalThis, { faultline: { store, setting: settings.setting } });
+  Object.assign(globalThis, { faultline: { store, coreStore: store, setting: settings.setting } });
   return validStore(await import(`data:text/javascript;base64,${Buffer.from(file.code).toString("base64")}`), settings);
 }

@@ -155,7 +155,7 @@ const simulated = possibleKinds(profiles.sim, () => true);
 /** A test with only these kinds would make no fault on Faultline's simulated core. It makes a failed write as a failed sync. */
 const unsimulated = classMenu.kinds.filter((kind) => !simulated.includes(kind) && kind !== "failedWrite");
 
-const tracksOfClasses = (kind: CountedKind): Track[] =>
+export const tracksOfClasses = (kind: CountedKind): Track[] =>
   classesOfKind(kind).map((faultClass) => ({ name: `class/${faultClass.name}`, kind, percent: 50, faultClass }));
 
 /**

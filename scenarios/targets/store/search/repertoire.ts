@@ -106,7 +106,8 @@ export function possibilitiesOfStore(store: StoreFacts, profile: WorldProfile): 
 }
 
 const getsKind = (store: StoreFacts, kind: CountedKind): boolean =>
-  !exceptsKind(store, kind) && (store.isCore ? kindsOfCores.includes(kind) : !kindsOfMessages.includes(kind));
+  !exceptsKind(store, kind) &&
+  (store.isCore ? kindsOfCores.includes(kind) : kindsOfMessages.every((other) => other !== kind));
 
 function fitsNodes(name: FaultName, store: StoreFacts): boolean {
   const [{ traits, repair }, { nodes }] = [faultTable[name], store];

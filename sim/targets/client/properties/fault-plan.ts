@@ -19,14 +19,20 @@ import {
   selectorsOf,
   type Track,
   tracks,
+  tracksOfClasses,
 } from "../../../../scenarios/targets/client/seeds/program-faults.ts";
+import { kindsOfMessages } from "../../../../scenarios/targets/store/core.ts";
 import { markGenerated } from "./generated.ts";
 import { type PortableArbitrary, portable } from "./portable-arbitrary.ts";
 import { stormPlan } from "./storm-plan.ts";
 import { streamOf } from "./streams.ts";
 
 /** Only `simulate` generates faults that wait for a message. */
-type TimedKind = Exclude<ProgramFaultKind, "criticalMoments">;
+type TimedKind = Exclude<ProgramFaultKind, "criticalMoments"> | (typeof kindsOfMessages)[number];
+
+/** Only `runScenario` with a core can make these. */
+const messageTracks = kindsOfMessages.flatMap(tracksOfClasses);
+const isOfMessages = (name: unknown) => kindsOfMessages.some((kind) => kind === name);
 
 /** The faults that `kinds` can name. */
 export const planMenu: FaultMenu = {
@@ -41,7 +47,9 @@ const kindShape: Shape = (value, place) =>
         problem: '"criticalMoments" has no times to shrink',
         remedy: "give it to simulate, or write cutOff and disconnect",
       }
-    : faultNameShape(planMenu)(value, place);
+    : isOfMessages(value)
+      ? undefined
+      : faultNameShape(planMenu)(value, place);
 
 export interface FaultPlanOptions {
   /** Must equal the size of the simulated cluster. Default: 3. */
@@ -127,7 +135,9 @@ function sourcesOf(
     clients || "faultClass" in track || isMemberFault(track.next(streamOf(""), names));
   const wanted = selectorsOf(kinds);
   // fast-check chooses the member of the old disks, so that shrinking can simplify it.
-  const sources: Source[] = [...tracks, ...(clients ? [] : memberClockTracks)].filter(
+  if (clients && kinds.some(isOfMessages))
+    throw new TypeError("faultPlan.kinds: only runScenario with a core has faults of messages; add clients: false");
+  const sources: Source[] = [...tracks, ...(clients ? [] : [...memberClockTracks, ...messageTracks])].filter(
     (it) => it.kind !== "lostDisk" && wanted.includes(it.kind) && isPossible(it),
   );
   if (wanted.includes("lostDisk")) {

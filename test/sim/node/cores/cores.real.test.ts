@@ -4,7 +4,7 @@
 import { spawnSync } from "node:child_process";
 import { globSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { describe, expect, test } from "vitest";
+import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { builtProgram } from "../../../kit/build.ts";
 import { temporaryFolder } from "../../../kit/temporary-folder.ts";
 
@@ -59,12 +59,13 @@ function runWith(store: string, faults = "") {
     "--out",
     "reports/out",
   );
+  const trace = (): string => faultline(folder, "replay", fileAt(folder, "short*/plan.json"), "--trace").text;
   const logOf = (node: string): string =>
-    faultline(folder, "replay", fileAt(folder, "short*/plan.json"), "--trace")
-      .text.split("\n")
+    trace()
+      .split("\n")
       .filter((line) => line.includes(` ms ${node} `))
       .join("\n");
-  return { ...result, logOf };
+  return { ...result, trace, logOf };
 }
 
 describe("the example", () => {
@@ -108,6 +109,36 @@ describe("the example", () => {
 });
 
 describe("a core", () => {
+  const restart = `at(200).kill("n1"), at(300).restart("n1")`;
+
+  test("gets each form of Node's timers", () => {
+    const code = `
+      await process.getBuiltinModule("node:timers/promises").setTimeout(5);
+      await process.getBuiltinModule("node:util").promisify(setTimeout)(5);
+      clearTimeout(Number(process.getBuiltinModule("node:timers").setTimeout(() => { throw new Error("cleared"); }, 5)));`;
+    const { status, text } = runWith(storeWith(code), restart);
+    expect(status, text).toBe(0);
+  });
+
+  test("gets all messages in their order after a clog, if it excludes late ones", () => {
+    const code = `
+      let [sent, got] = [0, 0];
+      node.receive = (message) => { if (message !== ++got) throw new Error("a gap"); };
+      if (host.id === 1) setInterval(() => host.send(2, ++sent), 5);`;
+    const store = storeWith(code, `except: { lateMessage: "it uses TCP" },`);
+    const { status, text } = runWith(store, `at(200).clogLinks("n1"), at(500).healNetwork()`);
+    expect(status, text).toBe(0);
+  });
+
+  test("shows no part of a secret in a message", () => {
+    const secret = "madeup_7f3a9c1d5e8b2a4c6d8e0f1a3b5c7d9e1f2a3b4c5d";
+    vi.stubEnv("MY_API_TOKEN", secret);
+    onTestFinished(() => void vi.unstubAllEnvs());
+    const { trace } = runWith(storeWith("host.after(300, () => host.send(1, { token: process.env.MY_API_TOKEN }));"));
+    expect(trace()).toContain("n2→n1 { token: '***' }");
+    expect(trace()).not.toContain(secret.slice(0, 20));
+  });
+
   test("gets the global clocks and timers of its node, which a kill ends", () => {
     const code = `const life = Math.random(); setInterval(() => console.log(life, new Date().getFullYear()), 100);`;
     const faults = `at(200).kill("n1"), at(300).restart("n1"), at(500).clockJump("n2", 400 * 86_400_000)`;
@@ -152,12 +183,23 @@ describe("a core", () => {
       "",
       /changes a real file at kv.mjs:8/,
     ],
-    ["a real timer", `process.getBuiltinModule("node:timers").setTimeout(() => {}, 1);`, "", /kv.mjs:8.*real timer/],
+    [
+      "a write through a descriptor after a restart",
+      `const fs = process.getBuiltinModule("node:fs"), log = host.file("log"); if (log.read().length > 0) fs.writeSync(fs.openSync("escaped", "a"), "x"); log.append(1);`,
+      "",
+      /changes a real file at kv.mjs:8/,
+    ],
+    [
+      "a real socket",
+      `process.getBuiltinModule("node:net").createServer().listen(0, "127.0.0.1").unref();`,
+      "",
+      /real socket/,
+    ],
     ["an endless loop", "host.after(300, () => { for (;;); });", "", /callback of n\d .* 5 s of CPU time, at kv.mjs:8/],
     ["a field of processes", "", `ports: ["http"],`, /store.ports: a file with a core/],
     ["invariants without observe", "", "invariants: { always: () => true },", /add observe/],
   ] as const)("is refused with %s", ([, code, fields, words]) => {
-    expect(runWith(storeWith(code, fields))).toMatchObject({ status: 2, text: expect.stringMatching(words) });
+    expect(runWith(storeWith(code, fields), restart)).toMatchObject({ status: 2, text: expect.stringMatching(words) });
   });
 
   test("shows its state to invariants", () => {

@@ -50,3 +50,9 @@ test("a copy is equal, and shares nothing", () => {
 test("a function cannot be copied", () => {
   expect(() => copyOf({ done() {} })).toThrow("could not be cloned");
 });
+
+test("data that contains itself is copied", () => {
+  const root = { children: [] as object[] };
+  root.children.push({ root }, { root });
+  expect(copyOf(root)).toEqual(root);
+});
