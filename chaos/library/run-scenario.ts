@@ -5,13 +5,11 @@
 import { join } from "node:path";
 import { setImmediate } from "node:timers/promises";
 import { readRun } from "../../reports/files/read-run.ts";
-import { runNameOf, shortHashOf } from "../../reports/files/run-path.ts";
-import { faultlineLine } from "../../reports/host/command-line.ts";
-import { amountText, secondsText } from "../../reports/host/html.ts";
+import { shortHashOf } from "../../reports/files/run-path.ts";
 import { defaultOut } from "../../reports/host/paths.ts";
 import { printMasked } from "../../reports/host/secrets.ts";
 import { passes } from "../../scenarios/check/expected-violation.ts";
-import { isRepair, type PlannedFault } from "../../scenarios/plan/faults/faults.ts";
+import { isRepair } from "../../scenarios/plan/faults/faults.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
 import { toStored } from "../../scenarios/plan/plan-format.ts";
 import type { Scenario } from "../../scenarios/plan/scenario.ts";
@@ -19,9 +17,8 @@ import { isMemberFault } from "../../scenarios/targets/client/faults.ts";
 import { testedTooLittle } from "../../scenarios/verdict/command-verdict.ts";
 import type { RunResult } from "../../scenarios/verdict/run-result.ts";
 import { faultsCheck, verdictOfRun } from "../../scenarios/verdict/run-verdict.ts";
-import { findingsOf } from "../../scenarios/verdict/signature/signatures.ts";
 import { runPlan } from "../../sim/scopes/cluster/runner.ts";
-import { isGenerated } from "../../sim/targets/client/properties/generated.ts";
+import { isGenerated, markShrunk } from "../../sim/targets/client/properties/generated.ts";
 import { runKeepingCommand, runPlanCommand } from "./plan-command.ts";
 import { plansOf, requireOptions } from "./plans.ts";
 import type { SimulatedStore } from "./simulated-store.ts";
@@ -64,9 +61,6 @@ async function storeOf({
   return (await import("./simulated-store.ts")).simulatedStoreOf(target, guest, out);
 }
 
-/** A seed of a store's search has hundreds of parts, and no property test shrinks them. */
-const shrinkRuns = 100;
-
 async function simulated(
   plan: Plan,
   { out = defaultOut, faults, signal }: RunScenarioOptions,
@@ -74,31 +68,15 @@ async function simulated(
 ): Promise<ScenarioRun> {
   const run = store === undefined ? runPlan(plan) : await store.run(plan);
   if (!hasFailed(run)) return resultOf(run, undefined);
-  if ((plan.scenario === store?.searched.name || plan === store?.failedBaseline) && run.verdict === "violated") {
-    announce(run, "fails, and is now being shrunk");
-    const words = ["replay", "--out", out, "--shrink-runs", `${shrinkRuns}`];
-    return resultOf(run, await runPlanCommand(words, plan, signal));
-  }
-  // The attempts of a property test share their seed, and fast-check may print any of them.
+  // A plan that the user has written is reported as it is.
+  const isRandom = isGenerated(faults) || plan.scenario === store?.searched.name || plan === store?.failedBaseline;
+  const shrinks = isRandom && run.verdict === "violated";
+  // The attempts of property tests can share their scenario and their seed, and fast-check may print any of them.
   const folder = isGenerated(faults) ? join(out, `attempt-${shortHashOf(JSON.stringify(toStored(plan)))}`) : out;
-  const repeat = faultlineLine(["replay", join(folder, `${runNameOf(run)}-replay`, "plan.json")]);
-  const count = amountText(plan.faults.filter(({ fault }) => !isRepair(fault)).length, "fault");
-  const times = isGenerated(faults) ? timesText(plan.faults) : "";
-  announce(run, `fails with ${count}${times}, and its report is now being written`, repeat);
-  return resultOf(run, await runPlanCommand(["replay", "--out", folder, "--repeat-as", repeat], plan, signal));
-}
-
-/** Tells the attempts of fast-check apart, which mostly moves and shortens faults. */
-function timesText(faults: readonly PlannedFault[]): string {
-  const times = faults.map(({ atMs }) => secondsText(atMs));
-  return times.length === 0 ? "" : ` (made or repaired at ${times.join(", ")})`;
-}
-
-/** A test runner may end the test before the failure is shrunk, here or by fast-check. */
-function announce(run: Run, event: string, repeat?: string): void {
-  const text = findingsOf(run)[0]?.violation.text ?? run.checks.find(({ verdict }) => verdict === "unknown")?.detail;
-  const lines = [`faultline: seed ${run.seed} ${event}: ${text}`, ...(repeat ? [`repeat  ${repeat}`] : [])];
-  printMasked(lines.join("\n"));
+  const { explainFailure } = await import("./explain-failure.ts");
+  const kept = await explainFailure({ ...run, plan }, { out: folder, shrinks, pool: store?.pool, signal });
+  if (shrinks && isGenerated(faults)) markShrunk(faults);
+  return resultOf(run, kept);
 }
 
 async function drilled(

@@ -28,6 +28,8 @@ import type { PlanSource } from "./plans.ts";
 export interface SimulatedStore extends PlanSource {
   /** The plan of that run, if it has a violation or a doubt. */
   readonly failedBaseline: Plan | undefined;
+  /** The thread that runs its plans. */
+  readonly pool: Pool;
   run(plan: Plan): Promise<Omit<RunResult, "plan">>;
 }
 
@@ -65,6 +67,7 @@ async function load(target: string, kind: GuestKind | undefined, out: string): P
     allowed: (fault) => (whyNotInProfile(fault, profile) === undefined ? allowedFaultOf(fault, facts) : undefined),
     admitsWithLeader: (fault) => isPromised(fault, { ...facts, has: [...facts.has, "isLeader"] }),
     failedBaseline: warned?.run.verdict === "holds" ? undefined : warned?.run.plan,
+    pool,
     async run(plan) {
       assert(isGuestPlan(plan), "the plan of a simulated store names it");
       const result = await pool.runOnGuests(plan, { keep: true });

@@ -22,7 +22,7 @@ import {
   tracksOfClasses,
 } from "../../../../scenarios/targets/client/seeds/program-faults.ts";
 import { kindsOfMessages } from "../../../../scenarios/targets/store/core.ts";
-import { markGenerated } from "./generated.ts";
+import { isShrunk, markGenerated } from "./generated.ts";
 import { type PortableArbitrary, portable } from "./portable-arbitrary.ts";
 import { stormPlan } from "./storm-plan.ts";
 import { streamOf } from "./streams.ts";
@@ -81,11 +81,40 @@ const optionsShape = objectOf(
   },
 );
 
-/** Faults sorted by time, for the option `faults` of `simulate` and `runScenario`. Shrinks to fewer, earlier and shorter faults. */
+/**
+ * Faults sorted by time, for the option `faults` of `simulate` and `runScenario`. Shrinks to fewer, earlier and shorter
+ * faults, unless `runScenario` has already shrunk their failure.
+ */
 export function faultPlan(options: FaultPlanOptions = {}): PortableArbitrary<ProgramFault[]> {
   requireShape(optionsShape, options, "faultPlan");
+  return portable(new UnlessShrunk(plansOf(options)));
+}
+
+/** `runScenario` also removes calls, which fast-check cannot. Each smaller plan would only repeat that work. */
+class UnlessShrunk extends fc.Arbitrary<ProgramFault[]> {
+  readonly #plans: fc.Arbitrary<ProgramFault[]>;
+
+  constructor(plans: fc.Arbitrary<ProgramFault[]>) {
+    super();
+    this.#plans = plans;
+  }
+
+  override generate(random: fc.Random, biasFactor: number | undefined) {
+    return this.#plans.generate(random, biasFactor);
+  }
+
+  override canShrinkWithoutContext(value: unknown): value is ProgramFault[] {
+    return this.#plans.canShrinkWithoutContext(value);
+  }
+
+  override shrink(plan: ProgramFault[], context: unknown) {
+    return isShrunk(plan) ? Iterator.from([]) : this.#plans.shrink(plan, context);
+  }
+}
+
+function plansOf(options: FaultPlanOptions): fc.Arbitrary<ProgramFault[]> {
   const { members = 3, kinds = basicFaultKinds, clients = true, durationMs = 30_000, faultsMax = 10 } = options;
-  if (options.storm !== undefined) return portable(stormPlan({ ...options, ...options.storm, members, durationMs }));
+  if (options.storm !== undefined) return stormPlan({ ...options, ...options.storm, members, durationMs });
   const names = memberNames(members);
   const sources = sourcesOf(kinds, { names, clients });
   const choice = fc.record({
@@ -105,8 +134,8 @@ export function faultPlan(options: FaultPlanOptions = {}): PortableArbitrary<Pro
       options.kinds !== undefined,
     );
   };
-  if (!sources.includes("lostDisk")) return portable(choices.map((all) => planOf(all)));
-  return portable(fc.tuple(choices, fc.constantFrom(...names)).map(([all, stale]) => planOf(all, stale)));
+  if (!sources.includes("lostDisk")) return choices.map((all) => planOf(all));
+  return fc.tuple(choices, fc.constantFrom(...names)).map(([all, stale]) => planOf(all, stale));
 }
 
 type Source = Track | "lostDisk";

@@ -1,9 +1,10 @@
 /*
- * Marks the plans of `faultPlan`, so that `simulate` recognizes the attempts of a property test. The two are in separate
- * bundles, so the mark is a registered symbol.
+ * Marks the plans of `faultPlan`, so that `simulate` and `runScenario` recognize the attempts of a property test. They
+ * may be in separate bundles, so each mark is a registered symbol.
  */
 const mark = Symbol.for("faultline.generatedPlan");
 const namedMark = Symbol.for("faultline.namedKinds");
+const shrunkMark = Symbol.for("faultline.shrunkFailure");
 
 /** The plan still equals a plain list of its faults. @param members the size of its cluster */
 export const markGenerated = <Plan extends object>(plan: Plan, members?: number, hasNamedKinds = false): Plan =>
@@ -17,3 +18,9 @@ export const isGenerated = (faults: unknown): boolean => Array.isArray(faults) &
 
 /** The size of the cluster for which `faultPlan` has generated these faults. Undefined for any other list. */
 export const membersOfGenerated = (faults: unknown): number | undefined => Object(faults)[mark];
+
+/** Notes that Faultline has shrunk the failure of these faults. A frozen list stays unmarked. */
+export const markShrunk = (faults: unknown): void =>
+  void Reflect.defineProperty(Object(faults), shrunkMark, { value: true });
+
+export const isShrunk = (faults: unknown): boolean => shrunkMark in Object(faults);
