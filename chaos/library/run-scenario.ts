@@ -55,10 +55,12 @@ async function storeOf({
   world,
   target,
   guest,
+  faults,
   out = defaultOut,
 }: RunScenarioOptions): Promise<SimulatedStore | undefined> {
   if (world === "real" || target === undefined) return undefined;
-  return (await import("./simulated-store.ts")).simulatedStoreOf(target, guest, out);
+  const { simulatedStoreOf } = await import("./simulated-store.ts");
+  return simulatedStoreOf(target, { kind: guest, out, isLight: isGenerated(faults) });
 }
 
 async function simulated(

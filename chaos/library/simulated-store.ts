@@ -38,15 +38,23 @@ const { signal } = new AbortController();
 const pool = new Pool({ jobs: 1, mode: defaultMode, areRunsLong: true, signal });
 const stores = new Map<string, Promise<SimulatedStore>>();
 
-/** Compiles each target once. @param out gets a run without faults that fails @throws an error for the user */
-export function simulatedStoreOf(target: string, kind: GuestKind | undefined, out: string): Promise<SimulatedStore> {
-  const key = `${process.cwd()} ${kind} ${target}`;
-  const store = stores.get(key) ?? load(targetWithoutSecrets(target), kind, out);
+interface Loading {
+  readonly kind: GuestKind | undefined;
+  /** It gets a run without faults that fails. */
+  readonly out: string;
+  /** That run gets few calls. With its usual load, it would cost more than the first cases of a property test. */
+  readonly isLight: boolean;
+}
+
+/** Keeps the result for later calls. @throws an error for the user */
+export function simulatedStoreOf(target: string, how: Loading): Promise<SimulatedStore> {
+  const key = `${process.cwd()} ${how.kind} ${how.isLight} ${target}`;
+  const store = stores.get(key) ?? load(targetWithoutSecrets(target), how);
   stores.set(key, store);
   return store;
 }
 
-async function load(target: string, kind: GuestKind | undefined, out: string): Promise<SimulatedStore> {
+async function load(target: string, { kind, out, isLight }: Loading): Promise<SimulatedStore> {
   const named = readStoreName(target);
   // A replay names its directory after the target of the plan, and a failed run must know that directory.
   const text = "problem" in named || !existsSync(named.name) ? target : plannedTargetOf(target);
@@ -55,6 +63,7 @@ async function load(target: string, kind: GuestKind | undefined, out: string): P
   const { guest, warned } = await tryTarget(given, {
     pool,
     world,
+    isLight,
     fallBack: kind === undefined ? (_, need) => pool.loadStore(text, { need }) : undefined,
   });
   if (warned !== undefined) process.stderr.write(`faultline: ${warned.warning}\n`);

@@ -26,6 +26,8 @@ import type { SimulatedWorld } from "./simulated-world.ts";
 export interface TrialMeans {
   readonly pool: Pool;
   readonly world: SimulatedWorld;
+  /** The runs get few calls. */
+  readonly isLight?: boolean;
   /** Provides the same target as native guests. Undefined: the user has chosen the kind of guest. @throws UsageError */
   readonly fallBack: ((target: string, need: string) => Promise<GuestTarget>) | undefined;
 }
@@ -88,7 +90,7 @@ async function tryWithLimits(
   means: TrialMeans,
 ): Promise<TriedTarget & { readonly run?: RunResult<GuestPlan> | undefined }> {
   const subject = subjectOf(given);
-  const trial = subject.trial?.();
+  const trial = subject.trial?.(means.isLight);
   if (trial === undefined) return { guest: given };
   let last: RunResult<GuestPlan> | undefined;
   const fallsBack = (run: RunResult): boolean => means.fallBack !== undefined && needOf(run) !== undefined;

@@ -23,8 +23,8 @@ export interface GuestSubject {
   readonly profile: WorldProfile;
   /** The scenario among whose seeds a search chooses. */
   readonly searched: GuidedScenario;
-  /** The runs without faults that precede all others. Absent: none. */
-  readonly trial?: () => Trial;
+  /** The runs without faults that precede all others. Absent: none. @param isLight they get few calls */
+  readonly trial?: (isLight?: boolean) => Trial;
   /** Those that run if the user names none. */
   scenarios(): readonly Scenario[];
   /** The plan that a seed generates. @param named for a built-in scenario that a user has named @throws BuildError */

@@ -63,11 +63,11 @@ export function storeSubject(store: PlannedStore, builds: readonly Build[]): Omi
     profile,
     searched: scenario,
     scenarios: () => [scenario],
-    trial() {
+    trial(isLight) {
       const { plans, ...trial } = trialOf(
         { ...facts, file: { name }, target: stored.target },
         randomOf,
-        store.native?.isCostly || store.isCore,
+        isLight || store.native?.isCostly || store.isCore,
       );
       return { ...trial, plans: [withTarget(plans[0]), withTarget(plans[1])] };
     },

@@ -20,6 +20,7 @@ import { planOf, runPlan } from "../../../sim/scopes/cluster/runner.ts";
 import { markGenerated } from "../../../sim/targets/client/properties/generated.ts";
 import { type RunScenarioOptions, runScenario, simulate } from "../../../sim.ts";
 import { runProperty } from "../../kit/run-property.ts";
+import { temporaryFolder } from "../../kit/temporary-folder.ts";
 
 expect.extend({ toHold });
 
@@ -286,6 +287,12 @@ test("a stale snapshot shrinks as a whole", async () => {
   ]);
   expect(() => faultPlan({ kinds: ["lostDisk"], members: 2 })).toThrow("give 3 or more");
   expect(() => faultPlan({ kinds: ["lostReply"], clients: false })).toThrow("lostReply has no fault of members");
+});
+
+test("a generated plan that breaks Faultline's own store is shrunk", async () => {
+  const stale = wholeCluster.flatMap((node) => [at(2_000).copyDisk(node, node), at(6_000).restoreDisk(node)]);
+  const [run] = await runScenario(scenario(light), { faults: markGenerated(stale), out: temporaryFolder() });
+  expect(run?.failure).toMatch(/shrunk +from \d+ to \d+ parts.*shrunk\.json/s);
 });
 
 test.each<[string, RunScenarioOptions, string]>([

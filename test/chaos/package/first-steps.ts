@@ -5,6 +5,7 @@
 import assert from "node:assert";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
+import { globSync } from "node:fs";
 import { join } from "node:path";
 import { beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { type Command, commandsOf, firstUses, manualPage, readme, shells } from "../../kit/readme-commands.ts";
@@ -65,8 +66,9 @@ export function describeFirstSteps(settingOf: () => Setting): void {
       expect(rest).toEqual(consoleCommandsOf(guide).slice(0, 2));
       await project.run(install, installLineOf(guide));
       const output = await project.run(...rest);
-      expect(output).toMatch(/Shrunk \d+ time.*failure {2}stale read/s);
-      const repeat = [...output.matchAll(/^repeat +(.*)/gm)].at(-1)?.[1] ?? assert.fail(output);
+      expect(output).toMatch(/failure {2}stale read.*shrunk +from \d+ to \d\d? parts/s);
+      expect(globSync("reports/out/attempt-*/*/report.html", { cwd: project.cwd })).toHaveLength(1);
+      const repeat = /^ *repeat +(.*shrunk\.json)/m.exec(output)?.[1] ?? assert.fail(output);
       await project.run({ text: repeat, output: ["failure  stale read"], exitCode: 1 });
     });
 
@@ -132,16 +134,16 @@ function describeFastCheck(projectOf: () => UserProject): void {
     expect(output).toMatch(/Tests +9 passed/);
   });
 
-  test("the time limit of each example interrupts it, and fails it", async () => {
+  test("the time limit of each example in the guide for property tests interrupts it, and fails it", async () => {
     const project = projectOf();
-    const files = [exampleTest, ...propertyExamples.map(({ file }) => file)];
+    const files = propertyExamples.map(({ file }) => file);
     for (const file of files) {
       const endless = project.read(file).replace(/numRuns: \d+/, "numRuns: 1e9");
       project.write(file, endless.replace(/(?<=interruptAfterTimeLimit\()[\d_]+/, "1_000"));
     }
     const text = `npx vitest run --reporter json --outputFile limits.json ${files.join(" ")}`;
     await project.run({ text, output: [], exitCode: 1 });
-    expect(project.read("limits.json").match(/Error: Property interrupted after/g)).toHaveLength(3);
+    expect(project.read("limits.json").match(/Error: Property interrupted after/g)).toHaveLength(2);
   });
 }
 

@@ -4,12 +4,14 @@
 
 import { spawn } from "node:child_process";
 import { on, once } from "node:events";
-import { readFileSync } from "node:fs";
+import { globSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { createInterface } from "node:readline";
 import { text } from "node:stream/consumers";
+import * as fc from "fast-check";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { WebSocket } from "ws";
+import { faultPlan } from "../../../../check.ts";
 import { at } from "../../../../index.ts";
 import { commandFile } from "../../../../reports/host/bundles.ts";
 import type { ProgramFault } from "../../../../scenarios/targets/client/faults.ts";
@@ -63,26 +65,37 @@ test("an excluded fault is refused if the user has written it, or has given its 
     await expect(runOf("correct", faults)).rejects.toThrow("the store file excludes it");
 });
 
-test("each failed attempt of a property test is printed at once, and keeps its own plan", async () => {
+test("concurrent failures of generated plans are printed at once, and each keeps its own plan", async () => {
   const written = vi.spyOn(process.stderr, "write").mockReturnValue(true);
   onTestFinished(() => written.mockRestore());
   const options = { target: `${file}:mode=crash`, out: temporaryFolder() };
-  const plans = new Map<number, string>();
-  // The healing at the end of the run replaces the first repair.
-  for (const [atMs, times] of [
-    [1_900, "1.900 s"],
-    [1_800, "1.800 s, 1.900 s"],
-  ] as const) {
+  const expectOwnPlan = async (atMs: number) => {
     const [run] = await runScenario(load, { ...options, faults: markGenerated([powerLoss(atMs)], 2) });
     const plan = join(run?.report ?? "", "../plan.json");
-    expect(written).toHaveBeenLastCalledWith(
-      expect.stringMatching(`^faultline: seed 1 fails with 1 fault \\(made or repaired at ${times}\\), .*TypeError`),
+    expect(written).toHaveBeenCalledWith(
+      expect.stringMatching(`^faultline: seed 1 fails, .*TypeError.*\nrepeat .*replay ${RegExp.escape(plan)}\n`),
     );
-    expect(written).toHaveBeenLastCalledWith(expect.stringContaining(`replay ${plan}\n`));
-    plans.set(atMs, plan);
-  }
-  for (const [atMs, plan] of plans) expect(readFileSync(plan, "utf8")).toMatch(new RegExp(`"atMs": ?${atMs}\\b`));
-  expect(new Set(plans.values()).size).toBe(2);
+    expect(readFileSync(plan, "utf8")).toMatch(new RegExp(`"atMs": ?${atMs}\\b`));
+    expect(run?.failure).toMatch(/shrunk +from \d+ to \d parts?/);
+    return plan;
+  };
+  expect(new Set(await Promise.all([1_900, 1_800].map(expectOwnPlan))).size).toBe(2);
+});
+
+test("a property shrinks its first failure once and writes one report, also with fake timers", async () => {
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
+  const options = { target: `${file}:mode=crash`, out: temporaryFolder() };
+  const failures: string[] = [];
+  const plans = faultPlan({ kinds: ["powerLoss"], members: 2, clients: false, durationMs: 2_000, faultsMax: 2 });
+  const property = fc.asyncProperty(plans, async (faults) => {
+    const [run] = await runScenario(load, { ...options, faults });
+    if (run?.failure !== undefined) failures.push(run.failure);
+    return run?.failure === undefined;
+  });
+  await expect(fc.assert(property, { seed: 1 })).rejects.toThrow("Shrunk 0 time");
+  expect(failures).toEqual([expect.stringMatching(/shrunk +from \d+ to \d parts?/)]);
+  expect(globSync("*/*/report.html", { cwd: options.out })).toHaveLength(1);
 });
 
 test("faults that were generated for another number of nodes get an error", async () => {
