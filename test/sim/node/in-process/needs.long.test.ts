@@ -93,7 +93,7 @@ describe.skipIf(whyNotNative())("the command continues with native guests", () =
     expectExit(cwd, "faultline merge out/shard-1-of-1.json", 1, /write was lost/);
   });
 
-  test("and fast-check shrinks a plan whose line repeat runs as it is printed", async () => {
+  test("and a property test gets a shrunk plan whose line repeat runs as it is printed", async () => {
     const out = temporaryFolder();
     const durationMs = 500;
     const load = scenario({ name: "generated", durationMs });
@@ -104,8 +104,8 @@ describe.skipIf(whyNotNative())("the command continues with native guests", () =
       failure = run?.failure ?? failure;
       return run?.failure === undefined;
     });
-    const { counterexample } = await runProperty(property, { seed: 1, numRuns: 10 });
-    expect(counterexample?.[0]).toHaveLength(1);
+    await runProperty(property, { seed: 1, numRuns: 10 });
+    expect(failure).toMatch(/shrunk +from \d+ to \d parts/);
     const repeat = /^\s*repeat +(.*)$/m.exec(failure)?.[1];
     expect(expectExit(process.cwd(), `${repeat} --out ${out}`, 1, /^violated/m)).not.toMatch(fallback);
   });

@@ -94,7 +94,7 @@ test("the example of init fails in vitest, and holds in both worlds after its re
   const search = [commandFile, "sim", "--target", "./register/kv.ts", "--search-runs", "12", "--no-shrink"];
   expectExit(cwd, [commandFile, "init", "--in-process", "register"], 0, /kv.test.ts/);
   edit("kv.test.ts", "numRuns:", "seed: 1, numRuns:");
-  expectExit(cwd, vitest, 1, /Shrunk \d+ time.*failure {2}stale read/s);
+  expectExit(cwd, vitest, 1, /failure {2}stale read.*shrunk +from \d+ to \d\d? parts/s);
   edit("server.ts", ".catch(() => load(key).value)", "");
   expectExit(cwd, vitest, 0, /1 passed/);
   expectExit(cwd, search, 0, /^holds/m);
