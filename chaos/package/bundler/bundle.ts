@@ -105,7 +105,7 @@ async function writeLibrary(): Promise<readonly string[]> {
 /**
  * Writes the entry points again as CommonJS, for Jest, whose `require` cannot load ES modules. One file holds all three, so
  * that each class exists once, and evaluates each on demand. Node's own `require` gets the ES modules. The file contains
- * jose and fast-check, which have only ES modules.
+ * commander, fast-check and jose, which have only ES modules.
  *
  * @returns the files in the bundle
  */
@@ -116,7 +116,7 @@ async function writeCommonJsLibrary(): Promise<readonly string[]> {
     ...commonJsOptions,
     stdin: { contents, resolveDir: dist },
     outfile,
-    plugins: [projectRules({ folder: "__dirname", packages: /^(?:jose|fast-check)$/ })],
+    plugins: [projectRules({ folder: "__dirname", packages: /^(?:commander|fast-check|jose)$/ })],
   });
   return Object.keys(metafile.inputs);
 }

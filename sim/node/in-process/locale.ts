@@ -124,7 +124,8 @@ const methods: readonly Replaced[] = [
         return { ...Object(real.call(this)), ...(withoutLocales.has(Object(this)) && { locale }) };
       },
   ),
-  ...classesOf(Intl, (type) => "supportedLocalesOf" in type).flatMap(localizedClass),
+  // The `Intl` of fake timers also has a flag.
+  ...classesOf(Intl, (type) => "supportedLocalesOf" in Object(type)).flatMap(localizedClass),
 ];
 
 /** What must be replaced on this computer. */
