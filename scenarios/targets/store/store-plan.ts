@@ -15,7 +15,7 @@ import { type Pace, profiles } from "../../plan/profile.ts";
 import { hasRoles, resolveGroups } from "../../run/faults/partition-groups.ts";
 import { fileSteps } from "../../search/generate/fault-classes.ts";
 import { memberNames } from "../../search/generate/generate-plan.ts";
-import { asksForSilence, survives } from "./contract.ts";
+import { asksForSilence, exceptsKind, survives } from "./contract.ts";
 import type { StoreFacts } from "./facts.ts";
 import { loadOnStore } from "./fit-load.ts";
 import { progressMsOf } from "./limits.ts";
@@ -107,6 +107,11 @@ function faultOn(planned: Fault, store: StoreFacts, plan: Pick<Plan, "scenario" 
     if (target === "all" || target === "self" || (role >= 0 && knowsRoles)) return target;
     return names[(role >= 0 ? plan.seed + role : Number(target.slice(1)) - 1) % names.length] ?? target;
   };
+  if (fault.fault === "linkLaw" && store.isCore) {
+    const lossPpm = exceptsKind(store, "lostMessage") ? 0 : fault.law.lossPpm;
+    const duplicatePpm = exceptsKind(store, "repeatedMessage") ? 0 : fault.law.duplicatePpm;
+    return [{ ...fault, law: { ...fault.law, lossPpm, duplicatePpm } }];
+  }
   if (isMessageFault(fault)) {
     const endOf = (end: string): string => (end === anyClient ? end : nodeOf(end));
     return [{ ...fault, from: endOf(fault.from), to: endOf(fault.to) }];

@@ -108,9 +108,13 @@ export class MessageFaults {
 
 const endIdle = ({ report }: Armed): void => report?.(skipped("it met no message"));
 
+const textLengthMax = 400;
 const shown = { breakLength: Infinity, compact: true, depth: 4, maxArrayLength: 8, maxStringLength: null } as const;
 /** A secret that is cut off would escape its mask, so long strings are shortened last. */
-export const textOf = (body: unknown): string => masked(inspect(body, shown)).replace(/([^'"\s]{40})[^'"\s]+/g, "$1…");
+export function textOf(body: unknown): string {
+  const text = masked(inspect(body, shown)).replace(/([^'"\s]{40})[^'"\s]+/g, "$1…");
+  return text.length > textLengthMax ? `${text.slice(0, textLengthMax)}…` : text;
+}
 
 function subjectOf({ from, to, body }: Sighting): string {
   if (from === anyClient) return `the request ${textOf(body)} to ${to}`;

@@ -93,6 +93,9 @@ export class Messages {
         outlines: new Map(),
       })),
     );
+    // A cut loses the messages that a clog has held.
+    for (const { link, waiting } of parts.isOrdered ? this.#routes.flat() : [])
+      link?.watchers.add(() => void (link.isOpen || link.isClogged || waiting.splice(0)));
   }
 
   /**

@@ -18,30 +18,31 @@ const writing = [
     "rmSync",
     "unlinkSync",
   ],
-  ...["writeSync", "writevSync", "ftruncateSync", "fsyncSync", "fdatasyncSync"],
+  ...["openSync", "writeSync", "writevSync", "ftruncateSync", "fsyncSync", "fdatasyncSync"],
 ];
 const starting = ["execSync", "execFileSync", "spawnSync"];
 
-/** A logger may write to these descriptors. */
-const isOutput = (file: unknown): boolean => file === 1 || file === 2;
+/** A logger may write to the descriptors 1 and 2. */
+const isHarmless = (name: string, [file, flags = "r"]: readonly unknown[]): boolean =>
+  name === "openSync" ? flags === "r" || flags === fs.constants.O_RDONLY : file === 1 || file === 2;
 
 /** @returns a function that ends it */
-export function refuseRealWork(isInNode: () => boolean, refuse: (problem: string) => void): () => void {
+export function refuseRealWork(isWatching: () => boolean, refuse: (problem: string) => void): () => void {
   const guard = (module: object, names: readonly string[], action: string): (() => void) => {
-    const guardedOf = (real: (...given: unknown[]) => unknown) =>
+    const guardedOf = (name: string, real: (...given: unknown[]) => unknown) =>
       function guarded(...given: unknown[]): unknown {
-        if (!isInNode() || isOutput(given[0])) return real(...given);
+        if (!isWatching() || isHarmless(name, given)) return real(...given);
         refuse(`it ${action}${placeOf(callersOf(guarded))}`);
         throw new Error(`a core must not do that: it ${action}`);
       };
-    return replace(module, Object.fromEntries(names.map((name) => [name, guardedOf(Reflect.get(module, name))])));
+    return replace(module, Object.fromEntries(names.map((name) => [name, guardedOf(name, Reflect.get(module, name))])));
   };
   const restorers = [
     guard(fs, writing, "changes a real file"),
     guard(childProcess, starting, "starts a real process"),
     detectEscapes(
       (error) => refuse(error instanceof EscapeError ? error.problem : String(error)),
-      isInNode,
+      isWatching,
       () => undefined,
     ),
   ];

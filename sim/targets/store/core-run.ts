@@ -42,6 +42,8 @@ export class CoreRun {
   #nodes: readonly CoreNode[] = [];
   /** A mistake in the file, which ends the command. */
   #failure: string | undefined;
+  /** Before and after the events of the run, Faultline itself may write files. */
+  #isRunning = false;
   readonly #printed: string[] = [];
 
   constructor(store: SimulatedStore, plan: Plan) {
@@ -59,7 +61,9 @@ export class CoreRun {
       assert(sandbox !== undefined && observation !== undefined, "the world has created its server");
       this.#world = world;
       world.start();
+      this.#isRunning = true;
       await sandbox.run(() => world.isOver || this.#failure !== undefined, world.reportProgress);
+      this.#isRunning = false;
       if (this.#failure !== undefined) throw new BuildError(this.#failure);
       if (world.run.isComplete)
         requireStates(observation, this.#store.script, "its core shows no state; add observe: (node) => STATE to it");
@@ -79,7 +83,7 @@ export class CoreRun {
     this.#restorers.push(() => sandbox.close());
     this.#restorers.push(
       refuseRealWork(
-        () => sandbox.isInNode,
+        () => this.#isRunning,
         (problem) => this.#refuse(problem),
       ),
     );
@@ -206,7 +210,8 @@ export class CoreRun {
 
   #refuse(problem: string): void {
     const { script } = this.#store;
-    const remedy = "a core must do no I/O of its own; use its host, or test the whole server with inProcess";
+    const remedy =
+      "a core and its clients must do no I/O of their own; use its host, or test the whole server with inProcess";
     this.#failure ??= `${script.name}: ${script.withSources(problem)}; ${remedy}`;
   }
 }

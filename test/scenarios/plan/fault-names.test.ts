@@ -126,6 +126,21 @@ describe("each name in the result of a store works in its except", () => {
     for (const kind of kindsOfMessages) expect(kindsWith({ [kind]: "a reason" })).not.toContain(kind);
   });
 
+  test("the links of a core lose and repeat nothing if it excludes those kinds", () => {
+    const law = { minDelayMs: 0, maxDelayMs: 5, lossPpm: 300_000, duplicatePpm: 1_000, reorderPpm: 0 };
+    const core: StoreFacts = {
+      ...facts,
+      isCore: true,
+      except: { lostMessage: "a reason", repeatedMessage: "a reason" },
+    };
+    const random = new SimRandom(1);
+    const plan = generatePlan(storeScenario(core), { seed: 1, random, world });
+    const faults = [{ atMs: 1, fault: { fault: "linkLaw", law } }] as const;
+    expect(planOnStore({ ...plan, faults }, core, (it) => random.fork(it))).toMatchObject({
+      faults: [{ fault: { law: { maxDelayMs: 5, lossPpm: 0, duplicatePpm: 0 } } }],
+    });
+  });
+
   test.each(storeMenu.kinds)("%s", (kind) => {
     // The warning of the next test asks for the second name.
     const except = { [kind]: "a reason", ...(kind === "shutDown" && { terminate: "a reason" }) };

@@ -130,6 +130,15 @@ describe("a core", () => {
     expect(status, text).toBe(0);
   });
 
+  test("does not get a held message later if a partition has lost it", () => {
+    const code = `
+      node.receive = (message) => console.log("got", message);
+      if (host.id === 1) host.after(350, () => host.send(2, "held")), host.after(950, () => host.send(2, "later"));`;
+    const store = storeWith(code, `except: { lateMessage: "it uses TCP" },`);
+    const { logOf } = runWith(store, `at(100).clogLinks("n1"), at(500).isolate("n1"), at(600).healNetwork()`);
+    expect(logOf("n2").match(/(?<=got )\w+/g)).toEqual(["later"]);
+  });
+
   test("shows no part of a secret in a message", () => {
     const secret = "madeup_7f3a9c1d5e8b2a4c6d8e0f1a3b5c7d9e1f2a3b4c5d";
     vi.stubEnv("MY_API_TOKEN", secret);
@@ -184,8 +193,8 @@ describe("a core", () => {
       /changes a real file at kv.mjs:8/,
     ],
     [
-      "a write through a descriptor after a restart",
-      `const fs = process.getBuiltinModule("node:fs"), log = host.file("log"); if (log.read().length > 0) fs.writeSync(fs.openSync("escaped", "a"), "x"); log.append(1);`,
+      "a file that it opens for writing after a restart",
+      `const fs = process.getBuiltinModule("node:fs"), log = host.file("log"); if (log.read().length > 0) fs.openSync("escaped", "w"); log.append(1);`,
       "",
       /changes a real file at kv.mjs:8/,
     ],
