@@ -120,6 +120,9 @@ describe("over some seeds mixed-everything", () => {
       "stall",
       "damageDisk",
       "dropClient",
+      "loseMessage",
+      "delayMessage",
+      "repeatMessage",
       "operation",
     ];
     expect(new Set(faultNames.filter((name) => !made.has(name)))).toEqual(new Set([...never, ...ofOtherWorlds]));

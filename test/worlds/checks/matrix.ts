@@ -100,7 +100,10 @@ export function testEachCheckIn(world: World): void {
     if (row === ofStates) {
       const ofRaft = world === "drill" ? /only faultline sim reads/ : /no node has printed its state/;
       test("is listed as not tested, with the reason", () =>
-        expectUntested({ settings: { workload: "states" } }, name === "raft" ? ofRaft : /only with inProcess/));
+        expectUntested(
+          { settings: { workload: "states" } },
+          name === "raft" ? ofRaft : /only with a core or inProcess/,
+        ));
       return;
     }
     if (row === ofFolders) {

@@ -399,8 +399,10 @@ test.each([
   expect(new Set(patterns).size).toBe(10);
 });
 
-test("one run has each kind of fault that the table allows a store", () => {
-  const rows = Object.values(faultTable).filter(({ traits }) => traits.stores && traits.kind !== "none");
+test("one run has each kind of fault that the table allows a store of processes", () => {
+  const rows = Object.values(faultTable).filter(
+    ({ traits, needs }) => traits.stores && traits.kind !== "none" && needs !== "messages",
+  );
   const asked = { operations: ["snapshot"], survivesDamage: ["cutFile"], limits: { silenceMs: 1_000 } } as const;
   const made = faultsOf(plansOf(9, asked, profileWith(...guestProfile.abilities, "silence")).slice(8)).map((fault) => {
     const { traits, variant } = faultTable[fault.fault];
