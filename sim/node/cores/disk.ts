@@ -13,7 +13,7 @@ const apply = (records: unknown[], change: Change): unknown[] => {
   return records;
 };
 
-/** Its callers copy the records. */
+/** A list of records. It makes no copies, so its callers must. */
 export class StoredFile {
   /** Counts all changes. */
   changes = 0;

@@ -26,7 +26,7 @@ export interface Hit {
   readonly byMs: number;
 }
 
-/** It repeats the fields that each message reads, because faults have many shapes. */
+/** A fault that waits for messages. Each message checks these fields, so they are copied into objects of one shape. */
 interface Armed extends Required<Pick<MessageFault, "from" | "to" | "percent" | "onlyRare">> {
   readonly fault: MessageFault;
   readonly untilMs: number;

@@ -162,7 +162,7 @@ export class Messages {
 
   #deliver<Body>({ route, body, deliver, traceAs }: Copy<Body>): void {
     const { timeline } = this.#parts;
-    // A text for each message would take a twentieth of the run, so the digest gets their hash with each answer.
+    // Adding a text to the digest for each message would take a twentieth of the run. So each answer adds a hash of them.
     this.#hash = combine32(this.#hash + route.number, timeline.nowNs);
     if (route.to === anyClient) timeline.note(`${route.from} answers after the messages ${this.#hash}`);
     traceAs?.("receive");
@@ -218,7 +218,7 @@ export class Messages {
   }
 }
 
-/** Most protocols have a field for it. Otherwise, the first field is the best guess. It only guides faults and reports. */
+/** The type of a message, or the names of its fields if it shows none. This guess only guides faults and reports. */
 function typeOf(body: unknown): unknown {
   if (typeof body !== "object" || body === null) return typeof body;
   const fields: { readonly [name: string]: unknown } = body as Record<string, unknown>;

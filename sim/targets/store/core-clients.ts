@@ -1,6 +1,6 @@
 /*
  * The client that the functions of a store file get if it names a core. A fault may repeat its request, so a call can have
- * several outcomes. The first answer counts. It fails only when each copy has been refused.
+ * several outcomes. The first answer counts. The call fails only when the nodes have refused each copy.
  */
 import type { CoreCaller, CoreClient } from "../../../scenarios/targets/store/core.ts";
 import type { Timeline } from "../../machine/timeline.ts";
@@ -18,7 +18,7 @@ export interface ClientParts {
   enter(work: () => void): void;
 }
 
-/** It says nothing about the effect of the call, because a node may refuse one copy while it carries out the other. */
+/** A call with this error may have taken effect: a node may refuse one copy while it carries out the other. */
 export class RepeatedRefusal extends Error {
   constructor(refusal: unknown) {
     super(`the request arrived twice, and was refused: ${refusal instanceof Error ? refusal.message : refusal}`);
@@ -52,10 +52,10 @@ export function coreClient(client: string, id: number, parts: ClientParts): Core
           });
         timeline.later(sendsAfterMs, () =>
           enter(() => {
-            const [first, again] = [() => id, () => repeatsAt(id)];
-            const to = (node: () => number) => (copy: unknown) => arrive(node(), { request: copy });
+            const first = (copy: unknown) => arrive(id, { request: copy });
+            const again = (copy: unknown) => arrive(repeatsAt(id), { request: copy });
             try {
-              copies = messages.send(clientEnd, id, request, to(first), to(again));
+              copies = messages.send(clientEnd, id, request, first, again);
             } catch (error) {
               reject(new TypeError(`its request is no plain data: ${Object(error).message}`));
             }

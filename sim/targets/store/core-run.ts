@@ -25,7 +25,7 @@ import { Observation } from "../../node/in-process/observation.ts";
 import { pauseForBreakpoints } from "../../node/in-process/program.ts";
 import type { Stage } from "../../world/stage.ts";
 import { GuestWorld, type WorldOptions } from "../../world/world.ts";
-import { coreClient, RepeatedRefusal } from "./core-clients.ts";
+import { type ClientParts, coreClient, RepeatedRefusal } from "./core-clients.ts";
 import { CoreNode } from "./core-node.ts";
 import { clientsIp, ipOf, nodesOf } from "./preparation.ts";
 import { GuestStore } from "./server.ts";
@@ -163,7 +163,7 @@ export class CoreRun {
   #callOf(store: Store, { timeline, messages, sandbox, clients }: CallParts): StoreCall {
     const movesCopies = isLinearizable(this.#store.stored.facts);
     const leader = (): number => this.#nodes.findIndex(({ belief }) => belief?.role === "leader") + 1;
-    const parts: Parameters<typeof coreClient>[2] = {
+    const parts: ClientParts = {
       timeline,
       messages,
       deliver: (id, request, caller, reply) => this.#nodes[id - 1]?.process?.request(request, caller, reply),

@@ -24,7 +24,7 @@ export const coreRun = ({ unitMs }: Stage, isAimed: boolean): Choice[] => [
   },
 ];
 
-/** A client soon gives a call up, or it would miss most faults. The readers see what a node answers while it is cut off. */
+/** A client waits only briefly for an answer, so that its calls meet many faults. The readers see what a node answers while it is cut off. */
 function load(scene: Scene): Step[] {
   const { random, untilMs, unitMs, sources } = scene;
   const series = () => ({ fromMs: upTo(random, scene.fromMs), untilMs, waitsMs: oneOf(random, [unitMs, 2 * unitMs]) });
