@@ -188,6 +188,7 @@ const client = objectOf(
     followsWrites: trueOrFalse,
     followsLog: trueOrFalse,
     firstAt: oneOfTexts(["leader", "nextLeader"]),
+    followsClaim: oneOfTexts(["newest", "oldest"]),
     user: name,
   },
 );

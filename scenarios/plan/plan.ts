@@ -96,6 +96,8 @@ export interface PlannedClient {
    * "nextLeader": that call also waits for a new claim.
    */
   readonly firstAt?: "leader" | "nextLeader";
+  /** Each call goes to the member with the newest or the oldest claim to lead. It waits while there is no claim. */
+  readonly followsClaim?: "newest" | "oldest";
   /** The user as whom it authenticates: with a certificate, or with a token after a login. Absent: none. */
   readonly user?: string;
   readonly calls: readonly PlannedCall[];

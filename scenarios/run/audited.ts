@@ -40,6 +40,8 @@ export interface AuditedServer {
   leader(): Work<number | undefined>;
   /** Whether that node believes that it leads, or undefined if it does not answer. Absent: its log shows elections. */
   readonly leads?: (node: number) => Work<boolean | undefined>;
+  /** Its world reports each election at once, so nobody must poll `leads` for that. */
+  readonly reportsElections?: boolean | undefined;
 }
 
 /** Makes the calls of the check `final-writes`. */

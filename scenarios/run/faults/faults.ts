@@ -45,13 +45,15 @@ export class Faults {
       nameOf: (target, answer) => launch(memberNow(target, machines), answer),
       record: (interrupt, { member, ...result }) => log.record(interrupt, { members: [member], ...result }),
     });
+    const leads = server?.reportsElections ? undefined : server?.leads;
     const elections =
-      server?.leads &&
+      server &&
+      leads &&
       new ElectionWatch({
         names: machines.names,
         failoverMs: server.failoverMs,
         later,
-        leads: server.leads,
+        leads,
         isAwaited: () => interrupts.awaits("leaderElected"),
         onElected: (member) => this.notice("leaderElected", { member }),
       });

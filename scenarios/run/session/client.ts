@@ -42,6 +42,7 @@ export class ClientSession {
   readonly #timeoutMs: number;
   readonly #failover: boolean;
   readonly #followsWrites: boolean;
+  readonly #followsClaim: PlannedClient["followsClaim"];
   /** The member whose log it follows. */
   readonly #followed: number | undefined;
   readonly #user: string | undefined;
@@ -90,6 +91,7 @@ export class ClientSession {
     this.#failover = client.failover;
     this.#followsWrites = client.followsWrites === true;
     this.#followed = client.followsLog ? client.home : undefined;
+    this.#followsClaim = client.followsClaim;
     this.#user = client.user;
     this.#recorder = options.recorder;
     this.#client = client.client;
@@ -144,6 +146,10 @@ export class ClientSession {
       this.#notBeforeMs = nowMs + followEveryMs;
       return;
     }
+    if (this.#followsClaim !== undefined && this.#recorder.leaders.length === 0) {
+      this.#notBeforeMs = nowMs + Math.max(followEveryMs, this.#timeoutMs >> 4);
+      return;
+    }
     this.#next += 1;
     if (this.#nextCall !== undefined && this.#next === this.#calls.length) {
       this.#calls = [this.#nextCall(nowMs)];
@@ -152,7 +158,8 @@ export class ClientSession {
     this.#hasNews = false;
     const operation = this.#resolve(call);
     this.#inFlight = { callId: call.id, operation, deadlineMs: nowMs + this.#timeoutMs };
-    const leader = this.#firstAt === undefined ? -1 : this.#members.indexOf(this.#recorder.leaders.at(-1) ?? "");
+    const claim = this.#recorder.leaders.at(this.#followsClaim === "oldest" ? 0 : -1);
+    const leader = (this.#firstAt ?? this.#followsClaim) === undefined ? -1 : this.#members.indexOf(claim ?? "");
     this.#firstAt = undefined;
     if (leader >= 0) this.#member = leader;
     const member = this.#member;

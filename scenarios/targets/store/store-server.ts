@@ -133,6 +133,7 @@ export class StoreServer implements Server {
       },
       whyNotReady: (node) => this.#whyNotReady(node),
       leader: () => this.#leader(),
+      reportsElections: store.isCore,
       leads: (node) => (world.isRunning(node) ? this.leads(node, callMsOf(store.limits)) : ready(undefined)),
     };
     this.#world = world;

@@ -30,12 +30,14 @@ export class Roles {
     return leads;
   }
 
-  note(node: GuestNode, leads: boolean): void {
-    if (node.process === undefined || this.#answers.get(node.process) === leads) return;
+  /** Returns whether that is news. */
+  note(node: GuestNode, leads: boolean): boolean {
+    if (node.process === undefined || this.#answers.get(node.process) === leads) return false;
     this.#answers.set(node.process, leads);
     node.believe({ role: leads ? "leader" : "follower", term: 0 });
     // A store tells no terms, and a deposed leader may not know its successor yet. So faults hit the newest claim.
     if (leads)
       for (const other of this.#nodes) if (other !== node && other.belief?.role === "leader") other.belief = undefined;
+    return true;
   }
 }

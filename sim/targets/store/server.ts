@@ -148,7 +148,7 @@ export class GuestStore extends StoreServer implements GuestServer {
 
   noteRole(position: number, leads: boolean): void {
     const node = this.nodes[position];
-    if (node !== undefined) this.#roles.note(node, leads);
+    if (node !== undefined && this.#roles.note(node, leads) && leads) this.#stage.notice(node.name, "leaderElected");
   }
 
   /** Also records the role when a check asks for it. Shrinking needs to know the leader at the beginning of a round. */

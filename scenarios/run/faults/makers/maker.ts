@@ -16,7 +16,7 @@ import type { Machines } from "../machines.ts";
 /** What the table needs for the faults that it begins itself. */
 export interface TableWorld extends Pick<InterruptWorld, "nowMs" | "later"> {
   /** With `leads`, the table sees the elections itself. */
-  readonly server?: Pick<AuditedServer, "leads" | "failoverMs" | "dropClient"> | undefined;
+  readonly server?: Pick<AuditedServer, "leads" | "reportsElections" | "failoverMs" | "dropClient"> | undefined;
   /** It must lead to `Faults.make`. */
   readonly makeFault: (fault: Fault) => Work<unknown>;
   /** Absent: the run goes on at once after a missed time limit. */

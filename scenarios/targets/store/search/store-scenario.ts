@@ -59,8 +59,8 @@ const kinds = {
   longOutages: { name: "longOutages", share: 0.25, dueAtRun: 12, choicesOf: longOutages },
   eachPattern: { name: "eachPattern", share: 2, dueAtRun: 10, choicesOf: eachPattern },
   storms: { name: "storms", share: 75, choicesOf: storms },
-  core: { name: "core", share: 50, choicesOf: (stage: Stage) => coreRun(stage, false) },
-  coreStorms: { name: "coreStorms", share: 50, choicesOf: (stage: Stage) => coreRun(stage, true) },
+  core: { name: "core", share: 80, choicesOf: (stage: Stage) => coreRun(stage, false) },
+  coreStorms: { name: "coreStorms", share: 20, choicesOf: (stage: Stage) => coreRun(stage, true) },
   mixed: { name: "mixed", share: 25, choicesOf: anyChoices },
 } as const;
 
@@ -74,7 +74,7 @@ function kindOfSeed(seed: number, store: StoreFacts) {
 /** Only the rounds of `failovers` are calm enough for the check `majority`. */
 function kindOfCore(seed: number, store: StoreFacts) {
   if (seed % 11 === 8 && store.has.includes("isLeader")) return kinds.failovers;
-  return seed % 11 < 5 && store.nodes > 1 && !excepts(store, "interrupt") ? kinds.coreStorms : kinds.core;
+  return seed % 11 < 2 && store.nodes > 1 && !excepts(store, "interrupt") ? kinds.coreStorms : kinds.core;
 }
 
 /** The first two seeds from this one that can have these kinds. */

@@ -27,6 +27,7 @@ export interface Volley {
   /** Absent: `timeoutMs`. */
   readonly waitsMs?: number;
   readonly firstAt?: PlannedClient["firstAt"];
+  readonly followsClaim?: PlannedClient["followsClaim"];
 }
 
 export const timeoutMs = 2_000;
@@ -58,6 +59,7 @@ export function clientsOf(
       failover: stays === undefined,
       ...(followsLog && { followsLog }),
       ...(firstAt && { firstAt }),
+      ...(volley.followsClaim && { followsClaim: volley.followsClaim }),
       calls: Array.from({ length: calls }).flatMap((_, step) => {
         const atMs = Math.max(0, fromMs + Math.floor((step * (untilMs - fromMs)) / Math.max(1, calls - 1)));
         const operation = generators[positionOf(weights, random.below(total))]?.({ callId: ++lastId, random });
