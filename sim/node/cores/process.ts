@@ -3,6 +3,7 @@
  * the stack or in a promise, so its host then does nothing.
  */
 import { inspect } from "node:util";
+import { assert } from "../../../core/index.ts";
 import type { CallFaults } from "../../../scenarios/disk/call-faults.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 import { describeValue } from "../../../scenarios/shape.ts";
@@ -15,7 +16,7 @@ import { windowed } from "../../machine/windowed-random.ts";
 import { guarded, noteClockRead, readOnly, refuseChange } from "../sandbox/read-only.ts";
 import { copyOf } from "./copy.ts";
 import type { CoreDisk } from "./disk.ts";
-import type { CoreSandbox, Runner } from "./sandbox.ts";
+import { type CoreSandbox, fractionOf, type Runner } from "./sandbox.ts";
 import { timeoutMsOf } from "./timers.ts";
 
 /** The outcome of one copy of a request. */
@@ -66,7 +67,7 @@ export class CoreProcess implements GuestProcess, Runner {
     const own = windowed(launch.random.fork("core"), machine);
     this.machine = machine;
     this.clock = machine.clock;
-    this.random = () => own.nextUint32() / 2 ** 32;
+    this.random = () => fractionOf(own);
     this.#launch = launch;
     this.#around = around;
     this.#syncRandom = windowed(launch.random.fork("syncs"), machine);
@@ -211,7 +212,8 @@ export class CoreProcess implements GuestProcess, Runner {
     const beginSync = (): void => {
       const [{ length }, changes] = [syncs, syncs.at(-1)?.changes ?? 0];
       const end = (error: unknown): void => {
-        if (error !== undefined) return;
+        if (this.hasEnded) return;
+        assert(error === undefined, "no fault of a core makes a sync fail");
         for (const { done } of syncs.splice(0, length)) this.later(0, done);
         if (syncs.length > 0) beginSync();
       };

@@ -6,6 +6,7 @@
  * two immediates, and a batch of them needs only one turn of the event loop.
  */
 
+import type { Random } from "../../../core/index.ts";
 import { TimeLimitError, watchSteps } from "../../../reports/host/cpu-limit/cpu-limit.ts";
 import { type Clock, firstWallUs } from "../../machine/clock.ts";
 import { nsPerMs, type Timeline } from "../../machine/timeline.ts";
@@ -29,6 +30,9 @@ export interface Runner {
   /** A callback and its promises have run. */
   settle(): void;
 }
+
+/** From 0 to below 1. */
+export const fractionOf = (random: Random): number => random.nextUint32() / 2 ** 32;
 
 const realImmediate = setImmediate;
 const resolved = Promise.resolve();
@@ -87,6 +91,13 @@ export class CoreSandbox {
     } catch (thrown) {
       runner.fail(thrown);
     }
+  }
+
+  readonly enterClients = (work: () => void): void => this.enter(this.#clients, work);
+
+  /** Gives the code that runs now the clock and the random numbers of that process. Undefined: of the clients. */
+  show(process: Runner | undefined): void {
+    this.running = process ?? this.#clients;
   }
 
   /** Runs the timeline until `isOver`, or until it has no event. @param onTurn runs every few hundred events */

@@ -2,24 +2,45 @@
  * The client that the functions of a store file get if it names a core. A fault may repeat its request, so a call can have
  * several outcomes. The first answer counts. The call fails only when the nodes have refused each copy.
  */
-import type { CoreCaller, CoreClient } from "../../../scenarios/targets/store/core.ts";
+import type { CoreClient } from "../../../scenarios/targets/store/core.ts";
+import { isLinearizable, type StoreFacts } from "../../../scenarios/targets/store/facts.ts";
+import type { Store, StoreNode } from "../../../scenarios/targets/store/store.ts";
+import { type StoreCall, StoreCalls } from "../../../scenarios/targets/store/store-calls.ts";
 import type { Timeline } from "../../machine/timeline.ts";
 import { clientEnd, type Messages } from "../../node/cores/messages.ts";
 import type { Reply } from "../../node/cores/process.ts";
+import type { CoreSandbox } from "../../node/cores/sandbox.ts";
+import type { CoreNode } from "./core-node.ts";
+import type { FileRun } from "./file-run.ts";
+import { nodesOf } from "./preparation.ts";
 
-export interface ClientParts {
+interface ClientParts {
+  readonly facts: StoreFacts;
   readonly timeline: Timeline;
   readonly messages: Messages;
-  /** Gives a request to the node with that id, if it runs. */
-  deliver(id: number, request: unknown, caller: CoreCaller, reply: (reply: Reply) => void): void;
-  /** The node that gets the second copy of a request for that one. */
-  repeatsAt(id: number): number;
-  /** Runs code of the clients. */
-  enter(work: () => void): void;
+  readonly sandbox: CoreSandbox;
+  readonly nodes: readonly CoreNode[];
+  readonly file: FileRun;
+}
+
+/** Calls the functions of the file. It supplies those that a file with a core does not have. */
+export function coreCallOf(store: Store, parts: ClientParts): StoreCall {
+  const { timeline, sandbox, nodes, file } = parts;
+  let connected = 0;
+  const connect = ({ id }: StoreNode): CoreClient => {
+    if (nodes[id - 1]?.process?.started === undefined) throw new Error("the node is down");
+    return coreClient(`c${++connected}`, id, parts);
+  };
+  const isLeader = (_: unknown, { id }: StoreNode): boolean => nodes[id - 1]?.belief?.role === "leader";
+  const isNotDone = (error: Error) => !(error instanceof RepeatedRefusal) && store.isNotDone?.(error) === true;
+  const connecting: Store = Object.assign(Object.create(store), { connect, isLeader, isNotDone });
+  const calls = file.callsIn({ isInNode: () => sandbox.isInNode, enter: sandbox.enterClients });
+  const wait = (ms: number) => new Promise<void>((resolve) => timeline.later(ms, () => sandbox.enterClients(resolve)));
+  return new StoreCalls(connecting, nodesOf(store), { ...calls, wait }).call;
 }
 
 /** A call with this error may have taken effect: a node may refuse one copy while it carries out the other. */
-export class RepeatedRefusal extends Error {
+class RepeatedRefusal extends Error {
   constructor(refusal: unknown) {
     super(`the request arrived twice, and was refused: ${refusal instanceof Error ? refusal.message : refusal}`);
   }
@@ -28,8 +49,12 @@ export class RepeatedRefusal extends Error {
 /** Calls and faults both come at whole milliseconds, and the fault must come first. */
 const sendsAfterMs = 0.01;
 
-export function coreClient(client: string, id: number, parts: ClientParts): CoreClient {
-  const { timeline, messages, deliver, repeatsAt, enter } = parts;
+function coreClient(client: string, id: number, parts: ClientParts): CoreClient {
+  const { facts, timeline, messages, nodes } = parts;
+  const enter = parts.sandbox.enterClients;
+  // A real client tries another node, unless that could change what it may read.
+  const repeatsAt = (): number =>
+    (isLinearizable(facts) && nodes.findIndex(({ belief }) => belief?.role === "leader") + 1) || id;
   let sequence = 0;
   return {
     call: (request) =>
@@ -43,7 +68,7 @@ export function coreClient(client: string, id: number, parts: ClientParts): Core
             reject(copies > 1 ? new RepeatedRefusal(reply.refusal) : reply.refusal);
         };
         const arrive = (at: number, copy: { readonly request: unknown }): void =>
-          deliver(at, copy.request, { ...caller }, (reply) => {
+          nodes[at - 1]?.process?.request(copy.request, { ...caller }, (reply) => {
             const isAnswer = "answer" in reply;
             // A copy of an error would lack its class and its fields.
             messages.send(at, clientEnd, isAnswer ? reply.answer : { refused: String(reply.refusal) }, (answer) =>
@@ -53,7 +78,7 @@ export function coreClient(client: string, id: number, parts: ClientParts): Core
         timeline.later(sendsAfterMs, () =>
           enter(() => {
             const first = (copy: unknown) => arrive(id, { request: copy });
-            const again = (copy: unknown) => arrive(repeatsAt(id), { request: copy });
+            const again = (copy: unknown) => arrive(repeatsAt(), { request: copy });
             try {
               copies = messages.send(clientEnd, id, request, first, again);
             } catch (error) {

@@ -1,6 +1,5 @@
 /*
- * One simulated run of a store: its nodes in the world, and its file's own client in a sandbox beside them. A failure of
- * the file ends the command, because each check would blame it on the store.
+ * One simulated run of a store: its nodes in the world, and its file's own client in a sandbox beside them.
  */
 
 import { dirname } from "node:path";
@@ -13,12 +12,7 @@ import { buildsIn, type Plan, storeIn } from "../../../scenarios/plan/plan.ts";
 import { launch, waitFor } from "../../../scenarios/run/work.ts";
 import { factsOf, problemOfVaried } from "../../../scenarios/targets/store/facts.ts";
 import type { Store } from "../../../scenarios/targets/store/store.ts";
-import {
-  type CallWorld,
-  type Outcome,
-  type StoreCall,
-  StoreCalls,
-} from "../../../scenarios/targets/store/store-calls.ts";
+import { type StoreCall, StoreCalls } from "../../../scenarios/targets/store/store-calls.ts";
 import { errorOf, errorText, isStrayFailure, strayErrorOf } from "../../../scenarios/targets/store/store-error.ts";
 import { stuckCallText } from "../../../scenarios/targets/store/stuck-calls.ts";
 import { withBaseline } from "../../../scenarios/targets/store/trial/baseline.ts";
@@ -30,6 +24,7 @@ import { callbackMsMax } from "../../node/in-process/host.ts";
 import { EscapeError } from "../../node/sandbox/escapes.ts";
 import type { ServerKind } from "../../world/server.ts";
 import { GuestWorld, type WorldOptions } from "../../world/world.ts";
+import { FileRun } from "./file-run.ts";
 import { firstOf, initialized, wallMsFor } from "./first-start.ts";
 import { type NodeParts, StoreNode } from "./node.ts";
 import { clientsIp, ipOf, nodesOf, prepareNodes } from "./preparation.ts";
@@ -46,8 +41,6 @@ export interface SimulatedStore {
 /** The last line of each error whose cause only the simulator has. */
 export const drillAdvice = (target: string): string =>
   `to test it on real processes, run: faultline drill --search-s 300 --target ${shellWord(target)}`;
-
-const printedLines = { inLog: 2_000, inError: 10 };
 
 /** Evaluates the file with the settings of the plan. @throws BuildError */
 export function evaluatedFor({ script, stored }: SimulatedStore, { settings }: Plan): Store {
@@ -66,44 +59,39 @@ export class StoreRun {
   readonly #plan: Plan;
   readonly #sandbox: ClientSandbox;
   readonly #dropper = new ClientDropper();
-  #world: GuestWorld | undefined;
-  #failure: string | undefined;
-  readonly #printed: string[] = [];
+  readonly #file: FileRun;
 
   /** Replaces the globals of this thread until `run` has returned. */
   constructor(store: SimulatedStore, plan: Plan) {
     this.#store = store;
     this.#plan = plan;
+    this.#file = new FileRun(store.script);
     startWatchdog();
     this.#sandbox = new ClientSandbox(
       { ...storeIn(plan), seed: plan.seed },
       {
         onUncaught: this.#noteUncaught,
         onUnsupported: (what) => this.#refuse(`its client ${what}`),
-        onLine: this.#notePrinted,
+        onLine: this.#file.print,
       },
     );
   }
 
   /** @throws BuildError if the file fails */
   async run<Result>(options: WorldOptions, look: (world: GuestWorld) => Result): Promise<Result> {
-    try {
+    const run = async (): Promise<GuestWorld> => {
       const world = await this.#createWorld(options);
       world.start();
       await this.#runUntil(world, () => world.isOver);
       await this.#requireLiveClient(world);
       if (world.run.isComplete) requireStates(this.#sandbox.scripts.observation, this.#store.script);
-      if (this.#printed.length > 0) options.onPrinted?.(this.#printed);
-      const result = look(world);
-      if (this.#failure !== undefined) throw new BuildError(this.#failure);
-      return result;
-    } catch (error) {
-      if (!(error instanceof BuildError) || this.#printed.length === 0) throw error;
-      const lines = this.#printed.join("\n").split("\n").slice(-printedLines.inError);
-      throw new BuildError([error.message, "The file has printed:", ...lines.map((line) => `  ${line}`)].join("\n"));
+      return world;
+    };
+    try {
+      return await this.#file.conclude(options, run, look);
     } finally {
       this.#dropper.close();
-      this.#world?.close();
+      this.#file.world?.close();
       await this.#sandbox.close();
     }
   }
@@ -115,12 +103,9 @@ export class StoreRun {
     const hosts = new Map(nodesOf(store).flatMap(({ name, host }, at) => [name, host].map((each) => [each, ipOf(at)])));
     const call = this.#callOf(store);
     const parts = { ...stored, facts: withBaseline(stored.facts, storeIn(this.#plan)?.baseline), file, call };
-    const fail = (text: string): void => {
-      this.#failure ??= text;
-    };
     const create: ServerKind<GuestStore>["create"] = (stage) => {
       this.#sandbox.connect({ network: stage.network, ip: clientsIp, hosts });
-      const surroundings = { stage, file, world: () => this.#world, fail, guard: options.guard };
+      const surroundings = { stage, file, world: () => this.#file.world, fail: this.#file.fail, guard: options.guard };
       const states = stored.scripts
         ? observedStatesOf(store, surroundings, this.#sandbox.scripts.observation)
         : withRequiredStates(store, this.#plan, printedStatesOf(store, surroundings));
@@ -132,32 +117,21 @@ export class StoreRun {
       return new GuestStore(stage, { ...parts, states, nodesOf: nodesOn, programs: nodes[0]?.programs });
     };
     const world = new GuestWorld(this.#plan, { name: "store", create }, options);
-    this.#world = world;
+    this.#file.world = world;
     return world;
   }
 
-  /** The results return through the timeline, so that no error of the world counts as one of the file. */
   #callOf(store: Store): StoreCall {
-    const settle = (work: () => unknown, done: (outcome: Outcome) => void): void => {
-      const deliver = (outcome: Outcome): void => this.#world?.timeline.later(0, () => done(outcome));
-      // A fault can begin inside the call of a node, and the client must not run as a part of that node.
-      if (this.#sandbox.scripts.running) return void this.#world?.timeline.later(0, () => settle(work, done));
-      this.#sandbox.wake();
-      Promise.resolve()
-        .then(work)
-        .then(
-          (value) => deliver({ value }),
-          (thrown: unknown) => deliver({ thrown }),
-        );
-    };
-    const failed: CallWorld["failed"] = (mistake) => {
-      if (mistake.isWrongResult && this.#world?.run.hasBegun) return;
-      this.#failure ??= errorText(mistake, this.#store.script);
-    };
+    const calls = this.#file.callsIn({
+      isInNode: () => this.#sandbox.scripts.running !== undefined,
+      enter: (work) => {
+        this.#sandbox.wake();
+        work();
+      },
+    });
     // The sandbox has replaced this timer.
     const wait = (delayMs: number) => new Promise((resolve) => setTimeout(resolve, delayMs));
-    return new StoreCalls(store, nodesOf(store), { settle, wait, detoursOf, dropClient: this.#dropper.drop, failed })
-      .call;
+    return new StoreCalls(store, nodesOf(store), { ...calls, wait, detoursOf, dropClient: this.#dropper.drop }).call;
   }
 
   async #nodesOf(store: Store): Promise<readonly Omit<NodeParts, "stopMs">[]> {
@@ -199,7 +173,7 @@ export class StoreRun {
   }
 
   async #runUntil(world: GuestWorld, isOver: () => boolean): Promise<void> {
-    const hasEnded = (): boolean => isOver() || this.#failure !== undefined || world.obstacle !== undefined;
+    const hasEnded = (): boolean => isOver() || this.#file.hasFailed || world.obstacle !== undefined;
     await this.#sandbox.run(world.timeline, hasEnded, (step) => {
       // The sandbox must get the error that interrupts a script, because only Node can clean up after it.
       const { inProcess } = storeIn(this.#plan) ?? {};
@@ -207,7 +181,7 @@ export class StoreRun {
       const obstacle = advance({ step, interrupted, reportProgress: world.reportProgress }, inProcess && callbackMsMax);
       world.obstacle ??= obstacle;
     });
-    if (this.#failure !== undefined) throw new BuildError(this.#failure);
+    this.#file.requireNoFailure();
   }
 
   /** A client that is stuck misses the same time limits as a store that no longer answers. @throws BuildError */
@@ -220,28 +194,22 @@ export class StoreRun {
     const fresh = waitFor<StoreCall>((done) => done(this.#callOf(evaluatedFor(this.#store, this.#plan))));
     launch(world.server.stuckCall(fresh), (name) => {
       isDecided = true;
-      if (name !== undefined) this.#failure ??= stuckCallText(this.#store.script.name, name);
+      if (name !== undefined) this.#file.fail(stuckCallText(this.#store.script.name, name));
     });
     await this.#runUntil(world, () => isDecided);
   }
 
-  readonly #notePrinted = (text: string): void => {
-    if (this.#printed.push(text) > printedLines.inLog) this.#printed.shift();
-    this.#world?.trace?.note({ lane: "client", text, label: text, isLog: true, isRoutine: true });
-  };
-
   readonly #noteUncaught = (thrown: unknown): void => {
     const { script } = this.#store;
     const stray = strayErrorOf(thrown);
-    if (isTimeLimit(thrown))
-      this.#failure ??= `${script.name}: its client loops without waiting; make it await a timer`;
+    if (isTimeLimit(thrown)) this.#file.fail(`${script.name}: its client loops without waiting; make it await a timer`);
     else if (thrown instanceof EscapeError) this.#refuse(script.withSources(thrown.problem));
-    else if (isStrayFailure(stray, script)) this.#failure ??= errorText(stray, script);
-    else this.#notePrinted(`unhandled: ${script.withSources(stray.stack || stray.message)}`);
+    else if (isStrayFailure(stray, script)) this.#file.fail(errorText(stray, script));
+    else this.#file.print(`unhandled: ${script.withSources(stray.stack || stray.message)}`);
   };
 
   #refuse(problem: string): void {
     const { stored, script } = this.#store;
-    this.#failure ??= `${script.name} cannot run in the simulator: ${problem}\n${drillAdvice(stored.target)}`;
+    this.#file.fail(`${script.name} cannot run in the simulator: ${problem}\n${drillAdvice(stored.target)}`);
   }
 }

@@ -17,7 +17,7 @@ import { hashName, SimRandom } from "../../machine/random.ts";
 import { profileWith } from "../../world/profile.ts";
 import { type Build, optionOfBuild } from "../../world/target.ts";
 import type { GuestSubject } from "../subject.ts";
-import { CoreRun } from "./core-run.ts";
+import { runCore } from "./core-run.ts";
 import { StoreRun } from "./store-run.ts";
 import { keptScript } from "./store-script.ts";
 
@@ -73,6 +73,9 @@ export function storeSubject(store: PlannedStore, builds: readonly Build[]): Omi
     },
     complete: adopt,
     adopt,
-    run: (plan, options, look) => new (store.isCore ? CoreRun : StoreRun)({ stored, script }, plan).run(options, look),
+    run: (plan, options, look) =>
+      store.isCore
+        ? runCore({ stored, script }, plan, options, look)
+        : new StoreRun({ stored, script }, plan).run(options, look),
   };
 }
