@@ -136,6 +136,7 @@ const benchmarks: { readonly [name: string]: Benchmark } = {
   "etcd in the simulator": costs("simulated-etcd.ts"),
   "native servers": costs("native-servers.ts"),
   "TypeScript nodes": costs("typescript-nodes.ts"),
+  cores: costs("cores.ts"),
   "first failure": costs("readme-example.ts"),
   "popular packages": costs("popular-packages.ts"),
   elections: costs("elections.ts"),

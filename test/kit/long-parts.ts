@@ -12,7 +12,8 @@ const patterns = {
   example: "real-bugs/raft-kv",
   "real-bugs": "real-bugs/(costly-plans|simulated)",
   simulator: "(core|scenarios/check|planted|reports|sim/scopes|sim/search)/.*|sim/targets/client/.*",
-  "in-process": "sim/node/.*",
+  "in-process": "sim/node/(?!cores/).*",
+  cores: "sim/node/cores/.*",
   go: "sim/go/(go-packages|like-linux|limits|markers|releases|test-kinds)|sim/targets/store/probing-store",
   etcd: "sim/go/(checkout|engines)|sim/targets/etcd/.*",
   native:

@@ -3,7 +3,7 @@
  * the stack or in a promise, so its host then does nothing.
  */
 import { inspect } from "node:util";
-import { assert } from "../../../core/index.ts";
+import { assert, type Random } from "../../../core/index.ts";
 import type { CallFaults } from "../../../scenarios/disk/call-faults.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 import { describeValue } from "../../../scenarios/shape.ts";
@@ -12,7 +12,6 @@ import type { Clock } from "../../machine/clock.ts";
 import type { Machine } from "../../machine/machine.ts";
 import type { GuestExit, GuestProcess, Launch } from "../../machine/process.ts";
 import { nsPerMs, nsPerUs } from "../../machine/timeline.ts";
-import { windowed } from "../../machine/windowed-random.ts";
 import { guarded, noteClockRead, readOnly, refuseChange } from "../sandbox/read-only.ts";
 import { copyOf } from "./copy.ts";
 import type { CoreDisk } from "./disk.ts";
@@ -29,6 +28,8 @@ export interface Surroundings {
   readonly ids: readonly number[];
   readonly sandbox: CoreSandbox;
   readonly disk: CoreDisk;
+  /** They outlive the process, so the later numbers stay the same when shrinking removes a crash. */
+  readonly streams: { readonly ofCore: Random; readonly ofSyncs: Random };
   readonly diskFaults: CallFaults;
   readonly syncMs: Plan["syncMs"];
   send(to: number, message: unknown): void;
@@ -58,19 +59,16 @@ export class CoreProcess implements GuestProcess, Runner {
   started: { readonly node: unknown } | undefined;
   readonly #launch: Launch;
   readonly #around: Surroundings;
-  readonly #syncRandom: Launch["random"];
   /** The callbacks that have become due during a pause. */
   readonly #backlog: (() => void)[] = [];
 
   constructor(launch: Launch, around: Surroundings) {
     const { machine } = launch;
-    const own = windowed(launch.random.fork("core"), machine);
     this.machine = machine;
     this.clock = machine.clock;
-    this.random = () => fractionOf(own);
+    this.random = () => fractionOf(around.streams.ofCore);
     this.#launch = launch;
     this.#around = around;
-    this.#syncRandom = windowed(launch.random.fork("syncs"), machine);
     around.diskFaults.attach(machine.name);
     this.later(startsAfterMs, () => {
       void Promise.resolve(around.core.start(this.#host())).then((node) => {
@@ -198,7 +196,7 @@ export class CoreProcess implements GuestProcess, Runner {
   }
 
   #file(name: string): CoreFile {
-    const { disk, diskFaults, syncMs } = this.#around;
+    const { disk, diskFaults, syncMs, streams } = this.#around;
     const { timeline, name: member } = this.machine;
     const file = disk.file(name);
     const call = { member, call: "sync", file: "other" } as const;
@@ -217,7 +215,7 @@ export class CoreProcess implements GuestProcess, Runner {
         for (const { done } of syncs.splice(0, length)) this.later(0, done);
         if (syncs.length > 0) beginSync();
       };
-      const tookUs = syncMs.min * 1_000 + 50 + this.#syncRandom.below((syncMs.max - syncMs.min) * 1_000 + 1);
+      const tookUs = syncMs.min * 1_000 + 50 + streams.ofSyncs.below((syncMs.max - syncMs.min) * 1_000 + 1);
       timeline.at(timeline.nowNs + tookUs * nsPerUs, () => {
         if (!this.hasEnded) diskFaults.pass(call, { change: () => void file.syncUpTo(changes), end });
       });
