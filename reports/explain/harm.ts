@@ -42,6 +42,8 @@ export function harmOf(violation: Violation, history: readonly HistoryEvent[], c
     return { name: `broken assertion: ${violation.identity ?? printable(violation.message ?? "")}` };
   if (rule === "broken" && violation.changes) return { name: `broken invariant: ${violation.identity}` };
   if (rule === "command-failed") return { name: failureUnderFaults(violation, history) ?? harmOfRule(rule) };
+  // A node that gives no answer has no call as evidence.
+  if (rule === "final-reads" && calls.length > 0) return { name: "a replica never gets an acknowledged write" };
   if (violation.suspects !== undefined && violation.suspects.length > 1) return { name: "reads disagree" };
   const lost = violation.losses && lostWritesText(violation.losses.total);
   if (lost !== undefined && violation.revision === undefined) return { name: lost };

@@ -142,6 +142,7 @@ function checkReads(calls: JepsenCalls, initial: bigint, isEventual: boolean): C
 function checkBounds(calls: JepsenCalls, initial: bigint, isEventual: boolean): CheckResult {
   const violations: Violation[] = [];
   let judged = 0;
+  let followsAdd = false;
   let unread: string | undefined;
   for (const [key, group] of calls.byKey) {
     const of = counterText(calls, key);
@@ -160,8 +161,11 @@ function checkBounds(calls: JepsenCalls, initial: bigint, isEventual: boolean): 
       { up: 0n, down: 0n },
     ];
     const atCall = new Map<number, typeof returned>();
+    let hasAdd = false;
     for (const { index, isCall } of events) {
       const amount = amountOf(calls, index);
+      if (isRead(calls, index)) followsAdd ||= isCall && hasAdd && fresh.has(index);
+      else hasAdd ||= !isCall;
       if (!isRead(calls, index)) (isCall ? called : returned)[amount > 0n ? "up" : "down"] += amount;
       else if (isCall) atCall.set(index, fresh.has(index) ? { ...returned } : { up: 0n, down: 0n });
       else {
@@ -182,7 +186,12 @@ function checkBounds(calls: JepsenCalls, initial: bigint, isEventual: boolean): 
   if (violations.length === 0 && unread !== undefined)
     return unknownResult("counter", judged, `no final read of ${unread} succeeded; end the test with a read`);
   if (violations.length === 0 && judged === 0)
-    return lackingResult("counter", "no read follows an acknowledged add, so no add could have been missed");
+    return lackingResult(
+      "counter",
+      followsAdd
+        ? "each acknowledged add before a read is 0, so no add could have been missed; add other amounts"
+        : "no read follows an acknowledged add, so no add could have been missed",
+    );
   return resultOf(
     "counter",
     violations,

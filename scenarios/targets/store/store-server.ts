@@ -3,6 +3,7 @@
  */
 
 import { assert, type Random } from "../../../core/index.ts";
+import { remedyOfRecovery } from "../../check/remedies.ts";
 import type { Violation } from "../../check/verdict.ts";
 import type { HistoryEvent } from "../../history/history.ts";
 import type { Baseline, Plan, PlannedOperation } from "../../plan/plan.ts";
@@ -252,10 +253,11 @@ export class StoreServer implements Server {
     const isBeyondException = this.exceptions.some(
       (it) => it.name === check || (it.name === exitsPart && check === "members-stay-up"),
     );
-    const remedy =
+    const ofFile =
       isBeyondException && violation.endedAtMs !== undefined
         ? `the field except in ${this.#world.file.name} does not cover this end; it never allows a runtime error, or exits that go on after the faults`
         : (violation.remedy ?? (legalIf && `if ${legalIf}, write except: { "${name}": "the reason" } in ${file}`));
+    const remedy = remedyOfRecovery(violation, history) ?? ofFile;
     return { ...violation, ...(limitRemedy && { limitRemedy }), ...(remedy && { remedy }) };
   }
 

@@ -4,6 +4,7 @@
 import { expect, test } from "vitest";
 import { divergenceOf } from "../../../reports/explain/divergence.ts";
 import { violationOf } from "../../../reports/explain/explanation.ts";
+import { harmOf } from "../../../reports/explain/harm.ts";
 import { harmOfRule } from "../../../reports/explain/rule-names.ts";
 import { checkHistory } from "../../../reports/files/history/check-history.ts";
 import { pageOfHistory } from "../../../reports/files/history/history-page.ts";
@@ -86,6 +87,13 @@ test("if members disagree, the terminal and the page name the first different re
   expect(pageOfHistory(file, checkHistory(file), [])).toMatch(
     /members disagree<\/h1>.*Call 7 \(a writing transaction/s,
   );
+});
+
+test.each([
+  [[1], "a replica never gets an acknowledged write"],
+  [[], "a node does not serve after healing"],
+])("a final read that lacks the calls %j has the headline %s", (calls, name) => {
+  expect(harmOf({ rule: "final-reads", text: "", member: "n2", calls, watches: [] }, [], [])).toEqual({ name });
 });
 
 test("each rule in the sources has a harm", () => {

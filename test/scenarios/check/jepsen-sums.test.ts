@@ -107,6 +107,14 @@ test.each([[[]], [[0]], [[6, -4, 10, 0]], [[1, 1, 5, -9, 5, 13]]])(
   },
 );
 
+test.each<[Workload, string, string]>([
+  ["counter", maps("add 0", "read 0", "add 3"), "each acknowledged add before a read is 0"],
+  ["eventual-counter", maps("add 0", "read 0 :final? true"), "each acknowledged add before a read is 0"],
+  ["counter", maps("read 0", "add 0"), "no read follows an acknowledged add"],
+])("a %s that could not have missed an add says why: %$", (workload, text, reason) => {
+  expect(resultOf(text, workload)).toMatchObject({ verdict: "unknown", detail: expect.stringContaining(reason) });
+});
+
 test("a stale counter suggests the eventual workload only if its final reads are right", () => {
   expect(resultOf(maps("add 3", "read 0", "read 3 :final? true"))?.detail).toContain("--workload eventual-counter");
   expect(resultOf(maps("add 3", "read 0", "read 0 :final? true"))?.detail).not.toContain("--workload");
