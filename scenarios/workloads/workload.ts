@@ -41,6 +41,9 @@ export interface Call<Request = Tagged, Answer = Tagged> {
   /** Positions in the history. The return of an unknown outcome follows all others. */
   readonly call: number;
   readonly ret: number;
+  /** The times of the call and of its answer. Absent: the history has none. */
+  readonly callMs?: number | undefined;
+  readonly retMs?: number | undefined;
   /** Names the call in a verdict. */
   text(): string;
 }
@@ -213,7 +216,7 @@ export interface Workload<Request extends Tagged, Answer extends Tagged, Method 
   /** The writes that show after a run whether such a request still works. The final reads do that for reads. */
   rewritesOf(request: Request, store: Offer): readonly Rewrite<Method>[];
   /** The calls that follow all final reads. They need no node. */
-  closingOf?(history: Calls<Request, Answer>): readonly Request[];
+  closingOf?(history: Calls<Request, Answer>, store: Offer): readonly Request[];
   /** Absent: the `lastingPromises` do not apply to it. */
   finalWritesOf?(history: Calls<Request, Answer>): FinalWrites;
   /** Returns a problem if a run without faults does not show the effect of each function. No check could then fail. */

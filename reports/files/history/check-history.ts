@@ -26,6 +26,7 @@ import { callsOf } from "../../../scenarios/check/workload-calls.ts";
 import type { HistoryEvent } from "../../../scenarios/history/history.ts";
 import { isTested, simulatesOwnCore, type Tested, testedOf } from "../../../scenarios/history/tested.ts";
 import { checkNames } from "../../../scenarios/plan/checks.ts";
+import { testMachine } from "../../../scenarios/plan/folder-plan.ts";
 import { isRecord, oneOfTexts, requireShape, wholeNumber } from "../../../scenarios/shape.ts";
 import { type Account, accountOfRun } from "../../../scenarios/verdict/account.ts";
 import { tallyOfHistory } from "../../../scenarios/verdict/run-tally.ts";
@@ -34,9 +35,12 @@ import { emptyTally, OutcomeCounter, type Tally } from "../../../scenarios/verdi
 import { doubtOf, type Untested } from "../../../scenarios/verdict/untested.ts";
 import { storeWorkloads, workloadOf } from "../../../scenarios/workloads/index.ts";
 import { jsonText } from "../../../scenarios/workloads/json.ts";
-import { model as modelWorkload } from "../../../scenarios/workloads/model/model.ts";
+import { type ModelHistory, model as modelWorkload } from "../../../scenarios/workloads/model/model.ts";
 import { type HistoryModel, historyModelShape } from "../../../scenarios/workloads/model/recorded.ts";
+import { checksOutput, namesWithNext } from "../../../scenarios/workloads/model/rules.ts";
 import { type LevelName, levelNames } from "../../../scenarios/workloads/transactions/isolation/levels.ts";
+import type { Call } from "../../../scenarios/workloads/workload.ts";
+import { ownTimesOf } from "../../explain/history/summary.ts";
 import { UsageError } from "../../host/exit-code.ts";
 import { requireHeap } from "./heap.ts";
 import { checkWithinLimits } from "./limited-model.ts";
@@ -217,6 +221,8 @@ function withModel(
   if (contents.type === "jepsen")
     throw new UsageError(`${name} was read as a workload of Jepsen; give readHistory the option forModel: true`);
   const { events, withoutOutput = [], omissions = [] } = contents;
+  const timed = (history: ModelHistory, shown: readonly HistoryEvent[]): ModelHistory =>
+    namesWithNext(model.calls).length > 0 ? withTimes(history, shown, contents.timesById?.()) : history;
   const checkWithout = (unanswered: readonly number[]): CheckResult => {
     const ids = new Set(unanswered);
     const rest = events.filter((it) => it.type !== "return" || !ids.has(it.id));
@@ -225,7 +231,7 @@ function withModel(
       throw new UsageError(
         `${name} has no calls of a model; leave out the model, or see the format calls in histories.md`,
       );
-    return resultOfJudgement(modelWorkload.name, checkWithinLimits(name, calls, model, steps));
+    return resultOfJudgement(modelWorkload.name, checkWithinLimits(name, timed(calls, rest), model, steps));
   };
   try {
     const omissionsOf = () => [...missingOutputs(events, new Set(withoutOutput), model), ...omissions];
@@ -236,10 +242,29 @@ function withModel(
   }
 }
 
-/** The model looks only at the outputs of the calls that have `allows`. */
+/** Gives the calls the times of their file. A test folder's history has none: it only says when each line was read. */
+function withTimes(
+  history: ModelHistory,
+  events: readonly HistoryEvent[],
+  byId: ReadonlyMap<number, Pick<Call, "callMs" | "retMs">> | undefined,
+): ModelHistory {
+  const ownTimes = ownTimesOf(events);
+  const timeAt = (position: number): number | undefined => {
+    const event = events[position];
+    if (event?.type !== "call" && event?.type !== "return") return undefined;
+    return ownTimes === undefined ? event.atMs : ownTimes[event.atMs];
+  };
+  const calls = history.calls.map((it) => {
+    const { callMs, retMs } = byId?.get(it.id) ?? { callMs: timeAt(it.call), retMs: timeAt(it.ret) };
+    return { ...it, callMs: it.member === testMachine ? undefined : callMs, retMs };
+  });
+  return { ...history, calls };
+}
+
+/** The model looks only at the outputs of the calls that have `allows` or `next`. */
 function missingOutputs(events: readonly HistoryEvent[], ids: ReadonlySet<number>, model: HistoryModel): Omission[] {
   const calls = events.flatMap((it) =>
-    it.type === "call" && ids.has(it.id) && it.operation.op === "invoke" && model.calls[it.operation.name]?.allows
+    it.type === "call" && ids.has(it.id) && it.operation.op === "invoke" && checksOutput(model.calls[it.operation.name])
       ? it.id
       : [],
   );

@@ -29,7 +29,7 @@ export function checkWithinLimits(
     isOver = cpuNowMs() > endMs;
   };
   const watched = (call: string, rule: HistoryModel["calls"][string]): typeof rule => {
-    const named = (part: "step" | "allows") => {
+    const named = (part: "step" | "allows" | "next") => {
       const [place, own] = [`model.calls.${call}.${part}`, rule[part]];
       const wrapped = (...args: unknown[]) => {
         running = place;
@@ -38,7 +38,7 @@ export function checkWithinLimits(
       };
       return own && { [part]: wrapped };
     };
-    return { ...named("step"), ...named("allows") };
+    return { ...named("step"), ...named("allows"), ...named("next") };
   };
   const rules = Object.fromEntries(Object.entries(model.calls).map(([call, rule]) => [call, watched(call, rule)]));
   let measuredMs = lookedMs;

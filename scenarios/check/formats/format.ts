@@ -5,6 +5,7 @@
 export { readDecoded, textBytesMax, utf16Order } from "../../../core/wire/text-file.ts";
 
 import type { HistoryEvent } from "../../history/history.ts";
+import type { Call } from "../../workloads/workload.ts";
 import type { JepsenHistory } from "../jepsen/jepsen.ts";
 import type { Omission } from "../jepsen/omissions.ts";
 
@@ -20,5 +21,7 @@ export type ParsedHistory =
       readonly withoutOutput?: readonly number[];
       /** For those of a log. It has the ids of the calls. */
       readonly omissions?: readonly Omission[];
+      /** For those of Jepsen, whose events are only numbered: returns the times of each call by its id. */
+      readonly timesById?: () => ReadonlyMap<number, Pick<Call, "callMs" | "retMs">>;
     } & Partial<Pick<JepsenHistory, "otherLines" | "openLine" | "damagedLine">>)
   | JepsenHistory;

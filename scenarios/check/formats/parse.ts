@@ -136,7 +136,8 @@ export class HistoryParser {
       this.format = "calls";
       const idsOf = (indexes: readonly number[]): number[] => indexes.map((it) => calls.id(it));
       const omissions = ofCut(calls).map((it) => ({ ...it, calls: idsOf(it.calls) }));
-      return { type: "events", events, withoutOutput: idsOf(calls.withoutValue), omissions, ...ofLog };
+      const timesById = () => new Map(Array.from({ length: calls.length }, (_, at) => [calls.id(at), calls.at(at)]));
+      return { type: "events", events, withoutOutput: idsOf(calls.withoutValue), omissions, timesById, ...ofLog };
     }
     const workload = workloadOf(calls, this.#workload);
     return { type: "jepsen", calls, workload, otherLines: 0, ...ofLog };

@@ -245,10 +245,11 @@ export class FinalSession {
   }
 
   #addClosingSteps(): void {
-    const closing = this.#unclosed ? workloadsOf(this.#unclosed).filter(({ closingOf }) => closingOf) : [];
+    const store = this.#unclosed;
+    if (store === undefined) return;
     this.#unclosed = undefined;
-    for (const workload of closing) {
-      const requests = workload.closingOf?.(callsOf(compileHistory(this.#recorder.history), workload)) ?? [];
+    for (const workload of workloadsOf(store)) {
+      const requests = workload.closingOf?.(callsOf(compileHistory(this.#recorder.history), workload), store) ?? [];
       for (const request of requests) this.#steps.push({ kind: "read", member: 0, read: { request }, at: "file" });
     }
   }

@@ -15,6 +15,7 @@ import {
 } from "../../history/history.ts";
 import type { LastSeen, PlannedCompare, PlannedKvOperation, PlannedOperation } from "../../plan/plan.ts";
 import type { StoreRequest } from "../../workloads/index.ts";
+import { EarlierOutputs } from "../../workloads/model/earlier-outputs.ts";
 
 interface Seen {
   /** Header revision of the reply. Older replies do not replace newer ones. */
@@ -31,6 +32,7 @@ export class ObservedState {
   /** Highest header revision of all replies so far; 0 before the first. */
   #newestRevision = 0;
   readonly #keys = new Map<string, Seen>();
+  readonly #outputs = new EarlierOutputs();
 
   // ---- filling in ----------------------------------------------------------------------------------------------
 
@@ -38,6 +40,7 @@ export class ObservedState {
   resolve(planned: Exclude<PlannedOperation, StoreRequest>): EtcdOperation;
   resolve(planned: PlannedOperation): Operation;
   resolve(planned: PlannedOperation): Operation {
+    if (planned.op === "invoke") return this.#outputs.resolve(planned);
     if (planned.op !== "compact") return isKv(planned) ? this.#resolveKv(planned) : planned;
     const revision = this.#back(planned.revisionBack);
     return planned.physical === true ? { op: "compact", revision, physical: true } : { op: "compact", revision };
@@ -85,7 +88,8 @@ export class ObservedState {
   /** Records the reply to a successful operation. */
   learn(operation: Operation, answer: OperationAnswer, revision: number): void {
     this.learnRevision(revision);
-    this.#learnAnswer(operation, answer, revision);
+    if (operation.op === "invoke" && answer.op === "invoke") this.#outputs.learn(operation, answer.output);
+    else this.#learnAnswer(operation, answer, revision);
   }
 
   learnRevision(revision: number): void {

@@ -9,22 +9,42 @@
  */
 
 import { counted } from "../../../core/text.ts";
-import { aFunction, byTag, listOf, name, namedOf, objectOf, text, trueOrFalse, wholeNumber } from "../../shape.ts";
+import {
+  aFunction,
+  byTag,
+  later,
+  listOf,
+  name,
+  namedOf,
+  objectOf,
+  type Shape,
+  satisfying,
+  text,
+  trueOrFalse,
+  wholeNumber,
+} from "../../shape.ts";
 import { anyJson, cutJson, differenceText, jsonOf, shownJson } from "../json.ts";
 import { quoteText } from "../texts.ts";
 import type { Anomaly, Awaitable, Call, Calls, Judgement, Offer, StoreWorkload } from "../workload.ts";
 import { wayOf } from "../workload.ts";
-import { type CallFacts, callPlanner, editPlanner } from "./planner.ts";
-import { keepsOrder, type ModelCall, type ModelVerdict, type Rule, searchOrder } from "./search.ts";
+import type { InvokeRequest, PlannedInvoke } from "./earlier-outputs.ts";
+import { type CallFacts, callPlanner, editPlanner, keepsOrder } from "./planner.ts";
+import { checksOutput, type ModelCall, mayChangeState, type Rule, ruleFields } from "./rules.ts";
+import { type ModelVerdict, searchOrder } from "./search.ts";
 
 interface CallOfModel<Client, State> extends Rule<State> {
   /** Makes the call, and returns its output as JSON. Each key is an object of its own, which begins in the initial state. */
   run(client: Client, key: string, input: unknown): Awaitable<unknown>;
   /**
-   * Each call gets one of these. Absent: a call with `step` gets a number that no other has, and a read gets null. An edit
-   * gets a random integer below one million.
+   * Each call gets one of these. Absent: a call with `step` or `next` gets a number that no other has, and a read gets
+   * null. An edit gets a random integer below one million.
    */
   readonly inputs?: readonly unknown[];
+  /**
+   * The name of another call. The input is then a pair: the latest output other than null and false that this client has
+   * got from that call, and the usual input. The call goes to the key of that output.
+   */
+  readonly inputFrom?: string;
 }
 
 export interface ModelFile<Client, State> {
@@ -48,20 +68,11 @@ type ModelOffer = Offer & {
 };
 
 export type ModelRequest =
-  | {
-      readonly op: "invoke";
-      readonly name: string;
-      readonly key: string;
-      readonly input: unknown;
-      readonly writes: boolean;
-      /** The model checks no output. */
-      readonly unchecked?: true;
-    }
-  | { readonly op: "checkModel"; readonly key: string; readonly calls: readonly ModelCall[] };
+  InvokeRequest | { readonly op: "checkModel"; readonly key: string; readonly calls: readonly ModelCall[] };
 export type ModelAnswer =
   | { readonly op: "invoke"; readonly output: unknown; readonly writes: boolean }
   | ({ readonly op: "checkModel" } & ModelVerdict);
-type ModelHistory = Calls<ModelRequest, ModelAnswer>;
+export type ModelHistory = Calls<ModelRequest, ModelAnswer>;
 
 export const modelFunctions = {
   model: { checked: jsonOf },
@@ -70,6 +81,8 @@ export const modelFunctions = {
 
 const count = wholeNumber({ min: 0, max: Number.MAX_SAFE_INTEGER });
 const op = name;
+const from: Shape = later(() => objectOf({ name, input: anyJson, writes: trueOrFalse }, { from }));
+const interval = listOf(satisfying(Number.isFinite, "is not a time", "write a number"));
 
 export const model = {
   name: "model",
@@ -80,7 +93,7 @@ export const model = {
   fields: {
     model: objectOf(
       {
-        calls: namedOf(objectOf({ run: aFunction }, { step: aFunction, allows: aFunction, inputs: listOf(anyJson) })),
+        calls: namedOf(objectOf({ run: aFunction }, ruleFields)),
       },
       { initial: anyJson, single: trueOrFalse },
     ),
@@ -90,7 +103,9 @@ export const model = {
     const calls = Object.entries(own.calls);
     const empty = calls.find(([, { inputs }]) => inputs?.length === 0);
     if (empty) throw new Error(`store.model.calls.${empty[0]}.inputs: it is empty; add an input, or remove it`);
-    const [hasSteps, hasEdits] = [calls.some(([, { step }]) => step), calls.every(([, { allows }]) => !allows)];
+    for (const [call] of calls) requireSource(own.calls, [call]);
+    const hasSteps = calls.some(([, rule]) => mayChangeState(rule));
+    const hasEdits = calls.every(([, rule]) => !checksOutput(rule));
     if (!hasSteps && (!hasEdits || calls.length === 0))
       throw new Error("store.model.calls: no call changes the state; give one a step");
     if (hasEdits && afterHealing === undefined)
@@ -102,11 +117,14 @@ export const model = {
       model: (client: unknown, call: string, key: string, input: unknown) =>
         own.calls[call]?.run(client, key, jsonOf(input)),
       checkModel: (all: readonly ModelCall[]) => searchOrder(own.initial, own.calls, all),
-      modelCalls: calls.map(([call, { step, inputs }]) => ({
+      modelCalls: calls.map(([call, { inputs, inputFrom, next }]) => ({
         name: call,
-        writes: step !== undefined || !hasSteps,
+        writes: mayChangeState(own.calls[call]) || !hasSteps,
         ...(inputs && { inputs: inputs.map(jsonOf) }),
-        ...(!hasEdits && keepsOrder(own.initial, own.calls, call, inputs?.map(jsonOf)) && { keepsOrder: true }),
+        ...(inputFrom
+          ? { inputFrom }
+          : !hasEdits && keepsOrder(own.initial, own.calls, call, inputs?.map(jsonOf)) && { keepsOrder: true }),
+        ...(next && { isTimed: true }),
       })),
       // Only the search for an order needs all calls of an object in the history, and so forbids probes.
       hasSingleModel: own.single === true && !hasEdits,
@@ -116,18 +134,20 @@ export const model = {
   checksOf: ({ hasEdits }) => (hasEdits ? [] : ["model"]),
 
   requestShapes: {
-    invoke: objectOf({ op, name, key: name, input: anyJson, writes: trueOrFalse }, { unchecked: trueOrFalse }),
+    invoke: objectOf({ op, name, key: name, input: anyJson, writes: trueOrFalse }, { unchecked: trueOrFalse, from }),
     checkModel: objectOf({
       op,
       key: name,
-      calls: listOf(objectOf({ id: count, name, input: anyJson, call: count }, { ret: count, output: anyJson })),
+      calls: listOf(
+        objectOf({ id: count, name, input: anyJson, call: count }, { ret: count, output: anyJson, interval }),
+      ),
     }),
   },
   answerShapes: {
     invoke: objectOf({ op, output: anyJson, writes: trueOrFalse }),
     checkModel: byTag("verdict", {
       holds: objectOf({ op, verdict: name, judged: count }),
-      violated: objectOf({ op, verdict: name, last: listOf(count), state: text, rejected: count }),
+      violated: objectOf({ op, verdict: name, last: listOf(count), state: text, rejected: count }, { interval }),
       unknown: objectOf({ op, verdict: name }),
     }),
   },
@@ -139,9 +159,7 @@ export const model = {
   },
   promised,
   misfitOf: (request, { modelCalls = [] }: ModelOffer) =>
-    request.op === "invoke" && modelCalls.every((call) => call.name !== request.name)
-      ? `the model has no call "${request.name}"`
-      : undefined,
+    request.op === "invoke" ? misfitOf(request, modelCalls) : undefined,
   invocationOf: (request, keyOf) =>
     request.op === "invoke"
       ? {
@@ -157,12 +175,9 @@ export const model = {
   probesOf(prefix, { modelCalls = [], hasSingleModel }: ModelOffer) {
     const key = `${prefix}-model`;
     const probes = (writes: boolean) =>
-      modelCalls
-        .filter((call) => call.writes === writes)
-        .map(
-          ({ name: call, inputs = [writes ? 0 : null] }) =>
-            ({ method: "model", args: [call, key, inputs[0]] }) as const,
-        );
+      independentOf(modelCalls, writes).map(
+        ({ name: call, inputs = [writes ? 0 : null] }) => ({ method: "model", args: [call, key, inputs[0]] }) as const,
+      );
     // The history lacks the probes, so they must not change a single object.
     const writes = hasSingleModel ? [] : probes(true);
     return { keys: [key], reads: probes(false), writes, rewrites: writes };
@@ -173,8 +188,8 @@ export const model = {
    * writes. A new key must take all of them in turn, as the key of the probes did before the run.
    */
   rewritesOf(request, { modelCalls = [], hasSingleModel }: ModelOffer) {
-    if (request.op !== "invoke" || !request.writes || hasSingleModel) return [];
-    const writes = modelCalls.filter((call) => call.writes);
+    const writes = independentOf(modelCalls, true);
+    if (request.op !== "invoke" || !request.writes || hasSingleModel || writes.length === 0) return [];
     const callOf = (call: string, key: string, input: unknown) =>
       ({ method: "model", name: call, args: [call, key, input] }) as const;
     const all = wayOf((key) => writes.map(({ name: call, inputs = [0] }) => callOf(call, key, inputs[0])));
@@ -188,19 +203,22 @@ export const model = {
   },
   finalReadsOf: (history, { modelCalls = [] }: ModelOffer) =>
     [...byKey(history).keys()].flatMap((key) =>
-      modelCalls
-        .filter(({ writes }) => !writes)
-        .map(({ name: call, inputs = [null] }) => ({
-          request: { op: "invoke", name: call, key, input: inputs[0], writes: false } as const,
-        })),
+      independentOf(modelCalls, false).map(({ name: call, inputs = [null] }) => ({
+        request: { op: "invoke", name: call, key, input: inputs[0], writes: false } as const,
+      })),
     ),
-  closingOf: (history) => [...byKey(history)].map(([key, calls]) => ({ op: "checkModel", key, calls })),
+  closingOf: (history, { modelCalls = [] }: ModelOffer) =>
+    searchesOf(history, new Set(modelCalls.filter(({ isTimed }) => isTimed).map((call) => call.name))),
   missingEffectOf(history, { modelCalls = [], hasEdits }: ModelOffer) {
     const answered = new Set(
       history.calls.flatMap(({ request, answer }) => (answer && request.op === "invoke" ? request.name : [])),
     );
-    const unanswered = modelCalls.find((call) => !answered.has(call.name));
-    if (unanswered) return `in the run without faults model.calls.${unanswered.name} never returned; correct its run`;
+    const isDue = ({ inputFrom }: CallFacts): boolean => inputFrom === undefined || answered.has(inputFrom);
+    const unanswered = modelCalls.find((call) => !answered.has(call.name) && isDue(call));
+    if (unanswered) {
+      const source = unanswered.inputFrom && `, or let ${unanswered.inputFrom} return more than null and false`;
+      return `in the run without faults model.calls.${unanswered.name} never returned; correct its run${source ?? ""}`;
+    }
     return hasEdits || checkModel(history).judged > 0
       ? undefined
       : "in the run without faults the model allowed each output in every state, so no check could fail; make allows depend on the state, and step change it. To demand only that replicas converge, remove allows, and compare them in afterHealing";
@@ -229,20 +247,59 @@ function promised(request: ModelRequest, { hasEdits }: Offer): ModelRequest {
   return hasEdits ? { ...call, unchecked: true } : call;
 }
 
-/** The checked calls that may have had an effect or have an output. */
-function byKey({ calls }: ModelHistory): Map<string, ModelCall[]> {
+/** @param chain a call, and then the sources that have been followed */
+function requireSource(calls: { readonly [name: string]: { readonly inputFrom?: string } }, chain: readonly string[]) {
+  const last = chain.at(-1) ?? "";
+  const source = calls[last]?.inputFrom;
+  if (source === undefined) return;
+  const place = `store.model.calls.${last}.inputFrom`;
+  if (!Object.hasOwn(calls, source))
+    throw new Error(`${place}: the model has no call "${source}"; name one of ${Object.keys(calls).join(", ")}`);
+  if (chain.includes(source))
+    throw new Error(
+      `${place}: "${source}" needs an output of "${last}", so no client could begin; remove one inputFrom`,
+    );
+  requireSource(calls, [...chain, source]);
+}
+
+function misfitOf({ name: call, from: source }: PlannedInvoke, modelCalls: readonly CallFacts[]): string | undefined {
+  const facts = modelCalls.find((it) => it.name === call);
+  if (facts === undefined) return `the model has no call "${call}"`;
+  if (facts.inputFrom !== source?.name) return `the call "${call}" of the model has another inputFrom`;
+  return source && misfitOf(source, modelCalls);
+}
+
+/** The writes or the reads that need no earlier output. Only the clients of a plan make the others. */
+const independentOf = (calls: readonly CallFacts[], writes: boolean): CallFacts[] =>
+  calls.filter((call) => call.writes === writes && call.inputFrom === undefined);
+
+/** Returns one search for each key. @param timed the names of the calls that get their intervals */
+export const searchesOf = (history: ModelHistory, timed: ReadonlySet<string>) =>
+  Array.from(byKey(history, timed), ([key, calls]) => ({ op: "checkModel", key, calls }) as const);
+
+/**
+ * The checked calls that may have had an effect or have an output. An unknown outcome matters only if it precedes an
+ * answer, so its interval ends with the last answer of its key.
+ */
+function byKey({ calls }: ModelHistory, timed: ReadonlySet<string> = new Set()): Map<string, ModelCall[]> {
   const keys = new Map<string, ModelCall[]>();
-  for (const { id, request, answer, outcome, call, ret } of calls) {
+  const lastMs = new Map<string, number>();
+  for (const { request, answer, retMs = Number.MAX_SAFE_INTEGER } of timed.size === 0 ? [] : calls)
+    if (request.op === "invoke" && answer) lastMs.set(request.key, Math.max(retMs, lastMs.get(request.key) ?? retMs));
+  for (const { id, request, answer, outcome, call, ret, callMs, retMs } of calls) {
     if (request.op !== "invoke" || request.unchecked) continue;
     if (outcome === "failed" || (outcome === "unknown" && !request.writes)) continue;
     const ofKey = keys.get(request.key) ?? [];
     keys.set(request.key, ofKey);
+    const endMs = answer ? retMs : (lastMs.get(request.key) ?? callMs);
+    const isTimed = timed.has(request.name) && callMs !== undefined && endMs !== undefined;
     ofKey.push({
       id,
       name: request.name,
       input: request.input,
       call,
       ...(answer?.op === "invoke" && { ret, output: answer.output }),
+      ...(isTimed && { interval: [callMs, Math.max(callMs, endMs)] }),
     });
   }
   return keys;
@@ -275,7 +332,7 @@ function checkModel(history: ModelHistory): Judgement {
 }
 
 function anomalyOf(
-  { last, state, rejected }: ModelVerdict & { verdict: "violated" },
+  { last, state, rejected, interval: times }: ModelVerdict & { verdict: "violated" },
   byId: ReadonlyMap<number, Call<ModelRequest, ModelAnswer>>,
 ): Anomaly {
   const call = byId.get(rejected);
@@ -288,6 +345,7 @@ function anomalyOf(
       ? differenceText({ name: "the output", value }, { name: "the state", value: JSON.parse(state) })
       : undefined;
   const after = last.length === 0 ? "at the start" : `after ${byId.get(last.at(-1) ?? 0)?.text()}`;
-  const sentence = `${call?.text()} returns ${output}, which no order of the calls allows; the longest order has the state ${shownState} ${after}${difference === undefined ? "" : `; ${difference}`}`;
+  const when = times === undefined ? "" : ` between the times ${times.join(" and ")}`;
+  const sentence = `${call?.text()} returns ${output}${when}, which no order of the calls allows; the longest order has the state ${shownState} ${after}${difference === undefined ? "" : `; ${difference}`}`;
   return { rule: "model-rejects", text: sentence, calls: [...last, rejected] };
 }

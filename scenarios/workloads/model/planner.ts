@@ -6,7 +6,10 @@
  */
 import { assert, type Random } from "../../../core/index.ts";
 import { oneOf, someOf, withProbability } from "../../random-values.ts";
+import { jsonText } from "../json.ts";
 import type { Slot } from "../workload.ts";
+import type { PlannedInvoke } from "./earlier-outputs.ts";
+import { Model, type Rules } from "./rules.ts";
 
 /** What a plan knows of one call of a model. */
 export interface CallFacts {
@@ -15,6 +18,10 @@ export interface CallFacts {
   readonly inputs?: readonly unknown[];
   /** The state keeps the order of such calls, as a queue keeps that of its items. */
   readonly keepsOrder?: true;
+  /** The name of the call whose output it needs. */
+  readonly inputFrom?: string;
+  /** It has `next`, which may read its times. */
+  readonly isTimed?: true;
 }
 
 /** Clients share two keys, which are replaced after this many calls. That bounds the unknown outcomes of one search. */
@@ -37,8 +44,8 @@ export function callPlanner(calls: readonly CallFacts[], isSingle: boolean, rand
     );
     assert(call !== undefined, "a model has a call");
     othersDue = isSingle && call.keepsOrder ? callsAfterOrdered : othersDue - 1;
-    const [input = call.writes ? id : null] = someOf(random, call.inputs ?? [], 1);
-    return { name: call.name, key: `m${keyOf(call, id)}`, input, writes: call.writes };
+    const { name, ...rest } = plannedOf(call, calls, random, () => id);
+    return { name, key: `m${keyOf(call, id)}`, ...rest };
   };
 }
 
@@ -54,9 +61,21 @@ export const editPlanner =
       1,
     );
     assert(call !== undefined, "a model has a call");
-    const [input = call.writes ? random.below(editInputs) : null] = someOf(random, call.inputs ?? [], 1);
-    return { name: call.name, key: "m0", input, writes: call.writes };
+    const { name, ...rest } = plannedOf(call, calls, random, () => random.below(editInputs));
+    return { name, key: "m0", ...rest };
   };
+
+/** @param ownInput returns the input of a write without `inputs` */
+function plannedOf(
+  { name, writes, inputs = [], inputFrom }: CallFacts,
+  calls: readonly CallFacts[],
+  random: Random,
+  ownInput: () => number,
+): PlannedInvoke {
+  const [input = writes ? ownInput() : null] = someOf(random, inputs, 1);
+  const source = calls.find((call) => call.name === inputFrom);
+  return { name, input, writes, ...(source && { from: plannedOf(source, calls, random, ownInput) }) };
+}
 
 const preferring = (calls: readonly CallFacts[], isPreferred: (call: CallFacts) => boolean): readonly CallFacts[] =>
   calls.some(isPreferred) ? calls.filter(isPreferred) : calls;
@@ -80,4 +99,28 @@ function shortLivedKeys(random: Random): KeyOf {
     if (keepsOrder) left--;
     return !keepsOrder && withProbability(random, 30) ? oneOf(random, [current, ...keys]) : current;
   };
+}
+
+/** Only the pairs of the first few inputs are tried. */
+const triedInputsMax = 6;
+/** All calls get one interval, in which each lease may end. So the times show no order. */
+const interval = [0, 1e9];
+
+/**
+ * Whether the state still shows the order of two calls of this name after two more.
+ *
+ * @param inputs undefined: each call gets its own number
+ * @throws TypeError for a mistake in the model
+ */
+export function keepsOrder(initial: unknown, rules: Rules, name: string, inputs: readonly unknown[] | undefined) {
+  const model = new Model(rules);
+  const after = (...row: readonly unknown[]): string =>
+    row
+      .map((input, at) => ({ id: at, name, input, call: at, interval }))
+      .reduce((states, call) => model.afterAny(states, call), [jsonText(initial, "model.initial has")])
+      .sort()
+      .join();
+  if (inputs === undefined) return after(1, 2, 3, 4) !== after(2, 1, 3, 4);
+  const tried = inputs.slice(0, triedInputsMax);
+  return tried.some((a, at) => tried.slice(0, at).some((b) => after(a, b, a, b) !== after(b, a, a, b)));
 }

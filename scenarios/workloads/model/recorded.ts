@@ -2,17 +2,22 @@
  * Checks the calls of a recorded history against a user's model.
  */
 
-import { aFunction, listOf, namedOf, objectOf, type Shape, trueOrFalse } from "../../shape.ts";
+import { aFunction, namedOf, objectOf, type Shape, trueOrFalse } from "../../shape.ts";
 import { anyJson } from "../json.ts";
 import type { Call, Calls, Judgement } from "../workload.ts";
-import { type ModelAnswer, type ModelRequest, model as workload } from "./model.ts";
-import { type Rule, searchKeys } from "./search.ts";
+import { type ModelAnswer, type ModelRequest, searchesOf, model as workload } from "./model.ts";
+import { mayChangeState, namesWithNext, type Rule, ruleFields } from "./rules.ts";
+import { searchKeys } from "./search.ts";
 
-/** The field `model` of a store file. Its calls need neither `run` nor `inputs` here. */
+/** The field `model` of a store file. Its calls need no `run`, `inputs` or `inputFrom` here. */
 export interface HistoryModel<State = unknown> {
   readonly initial: State;
   readonly calls: {
-    readonly [name: string]: Rule<NoInfer<State>> & { readonly run?: unknown; readonly inputs?: unknown };
+    readonly [name: string]: Rule<NoInfer<State>> & {
+      readonly run?: unknown;
+      readonly inputs?: unknown;
+      readonly inputFrom?: unknown;
+    };
   };
   /** True: all keys stand for one object. */
   readonly single?: boolean;
@@ -22,7 +27,7 @@ export interface HistoryModel<State = unknown> {
 export const historyModelShape: Shape = objectOf(
   {
     initial: anyJson,
-    calls: namedOf(objectOf({}, { run: aFunction, step: aFunction, allows: aFunction, inputs: listOf(anyJson) })),
+    calls: namedOf(objectOf({}, { run: aFunction, ...ruleFields })),
   },
   { single: trueOrFalse },
 );
@@ -55,12 +60,13 @@ export function checkRecorded(
         `call ${id} is ${JSON.stringify(request.name)}, but model.calls has only ${names}; add it there`,
       );
     }
-    const writes = model.calls[request.name]?.step !== undefined;
+    const writes = mayChangeState(model.calls[request.name]);
     const { unchecked: _, ...checked } = request;
     return [{ ...call, request: { ...checked, writes, key: model.single ? "" : request.key } }];
   });
   const limits = { steps: steps / stepCost, bytes: searchBytesMax, isOver };
-  const verdicts = searchKeys(model.initial, model.calls, workload.closingOf({ ...history, calls }), limits);
+  const timed = new Set(namesWithNext(model.calls));
+  const verdicts = searchKeys(model.initial, model.calls, searchesOf({ ...history, calls }, timed), limits);
   const searches = Array.from(verdicts, ([request, verdict]): ModelCall => {
     const answer = { op: request.op, ...verdict };
     return { id: -1, member: "", request, answer, outcome: "ok", error: "", call: 0, ret: 0, text: () => "" };

@@ -3,26 +3,9 @@
  *
  * Source: Wing and Gong's search, with Lowe's memory of visited configurations ("Testing for linearizability", 2017).
  */
-import { describeValue } from "../../shape.ts";
 import { jsonText, shownJson } from "../json.ts";
-
-/** What a call does in the model. The types of the methods let a file declare its own inputs and outputs. */
-export interface Rule<State = unknown> {
-  /** Returns the state after the call. It gets no output, because a call may take effect without one. Absent: a read. */
-  step?(state: State, input: unknown): State;
-  /** Whether the call may return this output in the state before it. Absent: every output is right. */
-  allows?(state: State, input: unknown, output: unknown): boolean;
-}
-
-export interface ModelCall {
-  readonly id: number;
-  readonly name: string;
-  readonly input: unknown;
-  /** Positions in the history. Without `ret` the outcome is unknown, and there is no output. */
-  readonly call: number;
-  readonly ret?: number;
-  readonly output?: unknown;
-}
+import { requireLostOutputs } from "./lost-outputs.ts";
+import { Model, type ModelCall, type Placement, type Rules } from "./rules.ts";
 
 export type ModelVerdict =
   /** `judged` counts the outputs that the model rejects in another state of the order. */
@@ -33,11 +16,13 @@ export type ModelVerdict =
       readonly last: readonly number[];
       readonly state: string;
       readonly rejected: number;
+      /** The start and the end of `rejected`, if the model reads times. */
+      readonly interval?: readonly number[];
     }
   | { readonly verdict: "unknown" };
 
 /** About a third of a second. A drill allows a file to block its process for three. */
-const limitsOfRun: Limits = { steps: 100_000, bytes: Number.POSITIVE_INFINITY };
+const limitsOfRun: Limits = { steps: 100_000, bytes: Number.POSITIVE_INFINITY, isOfRun: true };
 const lastShownMax = 3;
 /**
  * To place an unanswered call costs as much as to take back this many answered ones. A search in depth would try all
@@ -67,8 +52,9 @@ interface Limits {
   readonly bytes: number;
   /** Is asked before each step. True ends the search as the limit of steps does. */
   readonly isOver?: (() => boolean) | undefined;
+  /** Later runs will lose answers, so even an order that holds tests the model for that. */
+  readonly isOfRun?: true;
 }
-type Rules = { readonly [name: string]: Rule };
 /** A violation has the whole state. */
 type Searched =
   Exclude<ModelVerdict, { verdict: "unknown" }> | { readonly verdict: "unknown"; readonly bound: "steps" | "bytes" };
@@ -142,7 +128,8 @@ function search(
   const isLikely = orders === "likely";
   const answered = all.filter(({ ret }) => ret !== undefined);
   const unknown = all.filter(({ ret }) => ret === undefined);
-  const twins = twinsOf(isLikely ? withShownInputs(unknown, answered) : unknown);
+  const { readsTimes } = model;
+  const twins = twinsOf(isLikely ? withShownInputs(unknown, answered) : unknown, readsTimes);
   let longest: Configuration = { state: jsonText(initial, "model.initial has"), end: 0, skipped: [], used: 0n };
   const open = new Agenda();
   open.add({ from: longest, rank: 0, isOfUnknown: false });
@@ -151,7 +138,11 @@ function search(
   for (let task = open.take(); task !== undefined; task = open.take()) {
     const { from: now, rank, isOfUnknown } = task;
     const { used, state } = now;
-    if (lengthOf(now) === answered.length) return { verdict: "holds", judged: judgedIn(now, model) };
+    if (lengthOf(now) === answered.length) {
+      const order = orderOf(now);
+      if (limits.isOfRun) requireLostOutputs(order, model, answered);
+      return { verdict: "holds", judged: judgedIn(order, state, model) };
+    }
     if (lengthOf(now) > lengthOf(longest)) longest = now;
     if (model.steps > lastStep || limits.isOver?.()) return { verdict: "unknown", bound: "steps" };
     if (seen.bytes > limits.bytes) return { verdict: "unknown", bound: "bytes" };
@@ -164,15 +155,21 @@ function search(
     let hasRead = false;
     for (const at of isOfUnknown ? [...unknown.keys()].filter((each) => mayBeNext(each)) : ready) {
       const call = (isOfUnknown ? unknown : answered)[at];
-      const after = call && model.after(state, call);
-      if (call === undefined || after === undefined || (isOfUnknown && after === state)) continue;
+      const states = call === undefined ? [] : model.after(state, call);
+      if (call === undefined || states.length === 0) continue;
       // A read that fits now never needs a later place.
-      hasRead = isLikely ? after === state : model.isRead(call);
+      hasRead = !isOfUnknown && (isLikely ? states.every((after) => after === state) : model.isRead(call));
       if (hasRead) next = [];
       const { end, skipped } = isOfUnknown ? now : withPlace(now, at);
-      next.push({ state: after, end, skipped, used: isOfUnknown ? used | bitOf(at) : used, by: { call, parent: now } });
+      for (const after of states) {
+        if (isOfUnknown && after === state) continue;
+        const by = { call, parent: now };
+        next.push({ state: after, end, skipped, used: isOfUnknown ? used | bitOf(at) : used, by });
+      }
       if (hasRead) break;
     }
+    // The model has just read its first time, so calls that have counted as twins may differ.
+    if (model.readsTimes !== readsTimes) return search(initial, model, all, orders, limits);
     if (!isOfUnknown && !hasRead && unknown.length > 0)
       open.add({ from: now, rank: rank - unknownCost, isOfUnknown: true });
     for (const candidate of next.reverse()) {
@@ -181,11 +178,11 @@ function search(
     }
   }
   const { deadline } = readyOf(answered, longest);
-  const last = orderOf(longest)
-    .slice(-lastShownMax)
-    .map(({ call }) => call.id);
-  const rejected = answered.find(({ ret }) => ret === deadline)?.id ?? 0;
-  return { verdict: "violated", last, state: longest.state, rejected };
+  const order = orderOf(longest);
+  requireLostOutputs(order, model, unknown);
+  const last = order.slice(-lastShownMax).map(({ call }) => call.id);
+  const { id: rejected = 0, interval } = answered.find(({ ret }) => ret === deadline) ?? {};
+  return { verdict: "violated", last, state: longest.state, rejected, ...(readsTimes && interval && { interval }) };
 }
 
 const bitOf = (at: number): bigint => 1n << BigInt(at);
@@ -194,29 +191,6 @@ function withPlace({ end, skipped }: Placed, at: number): Placed {
   if (at < end) return { end, skipped: skipped.filter((each) => each !== at) };
   if (at === end) return { end: at + 1, skipped };
   return { end: at + 1, skipped: [...skipped, ...Array.from({ length: at - end }, (_, offset) => end + offset)] };
-}
-
-/** Only the pairs of the first few inputs are tried. */
-const triedInputsMax = 6;
-
-/**
- * Whether the state still shows the order of two calls of this name after two more.
- *
- * @param inputs undefined: each call gets its own number
- * @throws TypeError as {@link searchOrder} does
- */
-export function keepsOrder(
-  initial: unknown,
-  rules: { readonly [name: string]: Rule },
-  name: string,
-  inputs: readonly unknown[] | undefined,
-): boolean {
-  const model = new Model(rules);
-  const after = (...row: readonly unknown[]): string =>
-    row.reduce((state: string, input) => model.step(state, { name, input }), jsonText(initial, "model.initial has"));
-  if (inputs === undefined) return after(1, 2, 3, 4) !== after(2, 1, 3, 4);
-  const tried = inputs.slice(0, triedInputsMax);
-  return tried.some((a, at) => tried.slice(0, at).some((b) => after(a, b, a, b) !== after(b, a, a, b)));
 }
 
 /** Continues a configuration with an answered call, or with an unanswered one. */
@@ -304,71 +278,25 @@ function readyOf(answered: readonly ModelCall[], { end, skipped }: Placed) {
 }
 
 /** For each unanswered call: the previous equal one. Equal calls are placed in their order, which loses no solution. */
-function twinsOf(calls: readonly ModelCall[]): (number | undefined)[] {
+function twinsOf(calls: readonly ModelCall[], readsTimes: boolean): (number | undefined)[] {
   const latest = new Map<string, number>();
-  return calls.map(({ name, input }, at) => {
-    const text = jsonText([name, input]);
+  return calls.map(({ name, input, interval }, at) => {
+    const text = jsonText([name, input, readsTimes && interval]);
     const twin = latest.get(text);
     latest.set(text, at);
     return twin;
   });
 }
 
-function orderOf(end: Configuration): { readonly call: ModelCall; readonly parent: Configuration }[] {
+function orderOf(end: Configuration): Placement[] {
   const order = [];
-  for (let { by } = end; by !== undefined; by = by.parent.by) order.push(by);
+  for (let { by } = end; by !== undefined; by = by.parent.by) order.push({ call: by.call, before: by.parent.state });
   return order.reverse();
 }
 
 /** A model that allows an output in every state could not have failed. A few states of the order are tried. */
-function judgedIn(end: Configuration, model: Model): number {
-  const order = orderOf(end);
-  const states = [...new Set([...order.map(({ parent }) => parent.state), end.state])];
+function judgedIn(order: readonly Placement[], lastState: string, model: Model): number {
+  const states = [...new Set([...order.map(({ before }) => before), lastState])];
   const tried = [...states.slice(0, 4), ...states.slice(4).slice(-4)];
   return order.filter(({ call }) => tried.some((state) => !model.allows(state, call))).length;
-}
-
-/** States are texts. Each function gets its own copy, so it may change it. */
-class Model {
-  steps = 0;
-  readonly #rules: { readonly [name: string]: Rule };
-
-  constructor(rules: { readonly [name: string]: Rule }) {
-    this.#rules = rules;
-  }
-
-  isRead = ({ name }: Pick<ModelCall, "name">): boolean => this.#rules[name]?.step === undefined;
-
-  /** Returns undefined if the model rejects the output. */
-  after(state: string, call: ModelCall): string | undefined {
-    this.steps++;
-    return this.allows(state, call) ? this.step(state, call) : undefined;
-  }
-
-  step(state: string, call: Pick<ModelCall, "name" | "input">): string {
-    if (this.isRead(call)) return state;
-    const place = `model.calls.${call.name}.step`;
-    const next = blaming(place, () => this.#rules[call.name]?.step?.(JSON.parse(state), call.input));
-    if (next === undefined) throw new TypeError(`${place} returned nothing; return the next state`);
-    return jsonText(next, `${place} returned`);
-  }
-
-  allows(state: string, { name, input, output, ret }: ModelCall): boolean {
-    const rule = this.#rules[name];
-    if (ret === undefined || rule?.allows === undefined) return true;
-    const place = `model.calls.${name}.allows`;
-    const result: unknown = blaming(place, () => rule.allows?.(JSON.parse(state), input, output));
-    if (typeof result === "boolean") return result;
-    throw new TypeError(`${place} returned ${describeValue(result)}; return true or false`);
-  }
-}
-
-/** Each error of a model is a mistake of its file, and never a failed call. */
-function blaming<Result>(place: string, work: () => Result): Result {
-  try {
-    return work();
-  } catch (thrown) {
-    const { message = String(thrown), stack }: Partial<Error> = Object(thrown);
-    throw Object.assign(new TypeError(`${place} threw: ${message}; it must handle every state`), stack && { stack });
-  }
 }

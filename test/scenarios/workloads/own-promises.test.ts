@@ -10,7 +10,8 @@ import { factsOf, type StoreFacts, validStore } from "../../../scenarios/targets
 import { Settings } from "../../../scenarios/targets/store/settings.ts";
 import { storeFunctions } from "../../../scenarios/targets/store/store-functions.ts";
 import { model } from "../../../scenarios/workloads/model/model.ts";
-import { type ModelCall, type Rule, searchOrder } from "../../../scenarios/workloads/model/search.ts";
+import type { ModelCall, Rule } from "../../../scenarios/workloads/model/rules.ts";
+import { searchOrder } from "../../../scenarios/workloads/model/search.ts";
 import { SimRandom } from "../../../sim/machine/random.ts";
 import { repetitions } from "../../kit/repetitions.ts";
 import { HistoryRandom } from "../check/generate.ts";
