@@ -7,7 +7,7 @@ export const folders: readonly string[] = [
   "core/",
   ...below("scenarios", "* workloads history secrets plan disk check verdict run search catalog targets"),
   ...below("reports", "host load explain page files campaign cli"),
-  ...below("sim", "machine scopes go linux node world targets search cli"),
+  ...below("sim", "machine scopes go linux node world targets search cli examples"),
   ...below("chaos", "client member ctl cluster drill targets runbook cli library package *"),
 ];
 

@@ -118,7 +118,7 @@ export function keepsOrder(initial: unknown, rules: Rules, name: string, inputs:
     row
       .map((input, at) => ({ id: at, name, input, call: at, interval }))
       .reduce((states, call) => model.afterAny(states, call), [jsonText(initial, "model.initial has")])
-      .sort()
+      .sort((a, b) => (a < b ? -1 : 1))
       .join();
   if (inputs === undefined) return after(1, 2, 3, 4) !== after(2, 1, 3, 4);
   const tried = inputs.slice(0, triedInputsMax);
