@@ -7,6 +7,7 @@
 import { setImmediate } from "node:timers/promises";
 import { createContext, type RunningScriptOptions, Script } from "node:vm";
 import { isTimeUp } from "../../scenarios/run/time-up.ts";
+import { endLimit } from "./cpu-limit/cpu-limit.ts";
 import { timeLimitOf } from "./time-limit.ts";
 
 let caller: { readonly script: Script; readonly context: { work?: () => unknown } } | undefined;
@@ -47,7 +48,10 @@ export function unlessTimeIsUp<Result>(work: () => Result, signal: AbortSignal |
   const limit = timeLimitOf(signal);
   if (limit === undefined || limit.leftMs === Infinity) return work();
   const { leftMs } = limit;
-  const done = leftMs > 0 && !isTimeUp(signal) ? withinMs(leftMs, work) : undefined;
+  const done =
+    leftMs > 0 && !isTimeUp(signal)
+      ? stoppable(work, { timeout: Math.ceil(leftMs) }, "ERR_SCRIPT_EXECUTION_TIMEOUT")
+      : undefined;
   if (done === undefined) limit.reach();
   return done?.result;
 }
@@ -58,10 +62,6 @@ async function untilSignalsAreRead(): Promise<void> {
   await setImmediate();
 }
 
-/** Returns undefined if `work` takes longer than this real time. */
-export const withinMs = <Result>(limitMs: number, work: () => Result): { readonly result: Result } | undefined =>
-  stoppable(work, { timeout: Math.ceil(limitMs) }, "ERR_SCRIPT_EXECUTION_TIMEOUT");
-
 function stoppable<Result>(work: () => Result, options: RunningScriptOptions, stopCode: string) {
   caller ??= { script: new Script("work()"), context: createContext({}) };
   const { script, context } = caller;
@@ -71,6 +71,7 @@ function stoppable<Result>(work: () => Result, options: RunningScriptOptions, st
     return { result };
   } catch (error) {
     if ((error as NodeJS.ErrnoException | undefined)?.code !== stopCode) throw error;
+    endLimit();
     return undefined;
   } finally {
     delete context.work;

@@ -15,7 +15,7 @@ import { scenarioOfValue } from "../../scenarios/search/authoring/define-scenari
 import * as authoring from "../../scenarios/search/authoring/index.ts";
 import { type Generate, writtenPlanOf } from "../../scenarios/search/authoring/written-plan.ts";
 import { isRecord } from "../../scenarios/shape.ts";
-import { callPureUsersCode } from "../host/cpu-limit/users-code.ts";
+import { callUsersCode } from "../host/cpu-limit/users-code.ts";
 import { UsageError } from "../host/exit-code.ts";
 import { type CompiledScenario, compileScenario, placeOf, scriptName } from "./compile.ts";
 import { forbiddenGlobals } from "./forbidden-globals.ts";
@@ -84,7 +84,7 @@ const tooDeep = `a function calls itself without end, or a value nests far deepe
 
 function withPlace<Result>(compiled: CompiledScenario, prefix: string, body: () => Result): Result {
   try {
-    return callPureUsersCode("the file or one of its functions", body);
+    return callUsersCode(() => "the file or one of its functions", body);
   } catch (cause) {
     const { message, stack = "" } = cause instanceof Error ? cause : new Error(String(cause));
     const problem = message.startsWith("Maximum call stack size") ? tooDeep : message;

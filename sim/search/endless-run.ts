@@ -6,8 +6,8 @@ import { resultOf } from "../../scenarios/check/verdict.ts";
 import type { RunResult } from "../../scenarios/verdict/run-result.ts";
 import type { ScenarioRecipe } from "./guided/guided-search.ts";
 
-/** The real time after which a run starts again. A user's scenario may be of any length, so it has no limit. */
-export const firstLimitMsOf = (tasks: readonly { readonly file?: unknown }[]): number | undefined =>
+/** The CPU time of one step. A user's scenario may have steps of any size, so it has no limit. */
+export const stepLimitMsOf = (tasks: readonly { readonly file?: unknown }[]): number | undefined =>
   tasks.some(({ file }) => file !== undefined) ? undefined : 5_000;
 
 export function endlessRunOf({ scope, scenario, seed, variations }: ScenarioRecipe): RunResult<undefined> {

@@ -15,7 +15,7 @@ import type { RunMode } from "../scopes/scope.ts";
 import { scenarioScope } from "../scopes/scopes.ts";
 import { rememberingOn } from "../targets/remembered-runs.ts";
 import type { GuestChoice } from "../targets/store/store-guests.ts";
-import { firstLimitMsOf } from "./endless-run.ts";
+import { stepLimitMsOf } from "./endless-run.ts";
 import { SlowRuns } from "./slow-runs.ts";
 import { setV8Flags, youngGenerationMb } from "./v8-flags.ts";
 import {
@@ -108,7 +108,7 @@ export class Pool {
           if (next.done === true) break;
           const tasks = next.value;
           queue.push(
-            this.#submit({ tasks, mode, firstLimitMs: firstLimitMsOf(tasks) }, areRunsLong ? startMore : undefined),
+            this.#submit({ tasks, mode, stepLimitMs: stepLimitMsOf(tasks) }, areRunsLong ? startMore : undefined),
           );
         }
         if (areRunsLong) startMore();

@@ -5,8 +5,7 @@
 
 import { repeatLine } from "../../reports/explain/repeat-line.ts";
 import { faultlineLine, flagsOfMode } from "../../reports/host/command-line.ts";
-import { cpuNowMs } from "../../reports/host/cpu-limit/cpu-limit.ts";
-import { withinMs } from "../../reports/host/interruptible.ts";
+import { noLimitMs, runWithin, TimeLimitError } from "../../reports/host/cpu-limit/cpu-limit.ts";
 import { beginSecrets, type Secrets } from "../../reports/host/secrets.ts";
 import { builtInScenario } from "../../reports/load/built-in.ts";
 import type { CompiledScenario } from "../../reports/load/compile.ts";
@@ -63,8 +62,8 @@ export interface Batch {
   readonly mode: RunMode;
   /** Absent: `programs` has no effect. */
   readonly remembering?: Remembering | undefined;
-  /** See `simulateWithin`. Absent: no limit. */
-  readonly firstLimitMs?: number | undefined;
+  /** The CPU time of one step. Absent: no limit. */
+  readonly stepLimitMs?: number | undefined;
 }
 export interface TaskOutcome {
   readonly result: RunResult<AnyPlan | undefined>;
@@ -101,10 +100,10 @@ export const runBatch = (batch: Batch): BatchOutcome | Promise<BatchOutcome> =>
  * Plans all tasks, then simulates all, then checks all, so that the code of each phase stays in the CPU's caches. Larger
  * batches gain nothing more, because the garbage collector must copy their histories.
  */
-export function runOnCore({ tasks, mode, firstLimitMs }: Batch): BatchOutcome {
+export function runOnCore({ tasks, mode, stepLimitMs }: Batch): BatchOutcome {
   try {
     const planned = tasks.map((task) => ({ task, plan: forTask(task, () => planOfTask(task, mode)) }));
-    const { runs, endless } = simulateWithin(firstLimitMs, planned, mode);
+    const { runs, endless } = simulateWithin(stepLimitMs, planned, mode);
     const outcomes = runs.map(({ task, run, reached }) => {
       return { result: resultToSend(task, mode, forTask(task, run.check)), reached };
     });
@@ -112,7 +111,7 @@ export function runOnCore({ tasks, mode, firstLimitMs }: Batch): BatchOutcome {
     const result = { ...endlessRunOf(endless), ...originOf(endless, mode) };
     const rest = scopes[endless.scope].isSmall
       ? []
-      : runOnCore({ tasks: tasks.slice(runs.length + 1), mode, firstLimitMs });
+      : runOnCore({ tasks: tasks.slice(runs.length + 1), mode, stepLimitMs });
     return "usageError" in rest ? rest : [...outcomes, { result, reached: { points: [], moments: [] } }, ...rest];
   } catch (error) {
     return usageErrorOf(error);
@@ -158,17 +157,12 @@ async function runGuestTask(
 
 type Planned = readonly { readonly task: RunTask; readonly plan: object }[];
 
-/**
- * A run that reaches the limit starts again with four times as much. It is endless only if it stops in the same step
- * again, because a slow machine gets further, and if it has then had the first limit as CPU time.
- *
- * @returns the runs that have ended, and the task after them if it never ends
- */
-function simulateWithin(firstLimitMs: number | undefined, planned: Planned, mode: RunMode) {
+/** @returns the runs that have ended, and the task after them if one of its steps never ends */
+function simulateWithin(stepLimitMs: number | undefined, planned: Planned, mode: RunMode) {
   const runs: Simulated[] = [];
   let steps = (): number => 0;
-  const simulateRest = (): true => {
-    for (const { task, plan } of planned.slice(runs.length)) {
+  const simulateAll = (): void => {
+    for (const { task, plan } of planned) {
       const scope = scopes[task.scope];
       const recording: Recording = { moments: new Map(), now: () => 0 };
       const onClock: OnClock = (now, progress = now) => {
@@ -180,16 +174,14 @@ function simulateWithin(firstLimitMs: number | undefined, planned: Planned, mode
       // A failure in a small scope ends the batch, because it also ends that scope.
       if (run.hasFailed && scope.isSmall) break;
     }
-    return true;
   };
-  // One limit covers all runs, because each limit starts a thread.
-  for (let factor = 1, lastStop = ""; ; factor *= 4) {
-    const beganMs = cpuNowMs();
-    if (firstLimitMs === undefined ? simulateRest() : withinMs(factor * firstLimitMs, simulateRest)) return { runs };
-    const stop = `${runs.length} ${steps()}`;
-    if (stop === lastStop && cpuNowMs() - beganMs >= (firstLimitMs ?? 0))
-      return { runs, endless: planned[runs.length]?.task };
-    lastStop = stop;
+  try {
+    if (stepLimitMs === undefined) simulateAll();
+    else runWithin({ cpuMs: stepLimitMs, realMs: noLimitMs }, simulateAll, () => runs.length * 2 ** 32 + steps());
+    return { runs };
+  } catch (error) {
+    if (!(error instanceof TimeLimitError)) throw error;
+    return { runs, endless: planned[runs.length]?.task };
   }
 }
 

@@ -18,6 +18,9 @@ export interface TimeLimits {
   readonly realMs: number;
 }
 
+/** The `realMs` of work that cannot block. */
+export const noLimitMs = 2 ** 31 - 1;
+
 export class TimeLimitError extends Error {
   /** Such as "10 s of CPU time". */
   readonly limit: string;
@@ -36,8 +39,8 @@ interface Attempt {
   state: "new" | "running" | "ended";
   failure?: { readonly thrown: unknown };
   overrun?: TimeLimitError;
-  /** Only for `watch`: the number of the present step, and its value at the last look. */
-  readonly steps?: { readonly now: () => number; last: number };
+  /** With a limit for each step: the number of the present step, and its value at the last look. */
+  readonly steps: { readonly now: () => number; last: number } | undefined;
 }
 
 // A sandbox replaces these later.
@@ -86,18 +89,20 @@ export class CpuLimit {
     new Worker(`(${watchThread})(require("node:worker_threads").workerData)`, options).unref();
   }
 
-  /** @throws TimeLimitError, or the error of the work */
-  run(work: () => void, limits: TimeLimits): void {
+  /**
+   * @param now returns another number after each step. The CPU limit then applies to each step, which may get twice as much
+   * @throws TimeLimitError, or the error of the work
+   */
+  run(work: () => void, limits: TimeLimits, now?: () => number): void {
     assert(this.#attempt === undefined, "limits do not nest");
     const { contextId, count, cpuMsMax, realMsMax } = this.#watched;
-    const attempt: Attempt = { work, limits, beganCpuMs: cpuNowMs(), state: "new" };
+    const attempt: Attempt = { work, limits, beganCpuMs: cpuNowMs(), state: "new", steps: now && { now, last: -1 } };
     this.#attempt = attempt;
     cpuMsMax[0] = limits.cpuMs;
     realMsMax[0] = limits.realMs;
     Atomics.add(count, 0, 1);
     this.#session.post("Runtime.evaluate", { expression: "work()", contextId });
-    Atomics.add(count, 0, 1);
-    this.#attempt = undefined;
+    this.end();
     if (attempt.overrun !== undefined) throw attempt.overrun;
     assert(attempt.state === "ended", "only a limit terminates work");
     if (attempt.failure !== undefined) throw attempt.failure.thrown;
@@ -113,7 +118,7 @@ export class CpuLimit {
     assert(this.#attempt === undefined, "limits do not nest");
     const { count, cpuMsMax, realMsMax } = this.#watched;
     const [limits, steps] = [
-      { cpuMs, realMs: 2 ** 31 - 1 },
+      { cpuMs, realMs: noLimitMs },
       { now, last: -1 },
     ];
     this.#attempt = { work: () => undefined, limits, beganCpuMs: 0, state: "running", steps };
@@ -121,10 +126,14 @@ export class CpuLimit {
     cpuMsMax[0] = 0;
     realMsMax[0] = limits.realMs;
     Atomics.add(count, 0, 1);
-    return () => {
-      Atomics.add(count, 0, 1);
-      this.#attempt = undefined;
-    };
+    return () => this.end();
+  }
+
+  /** Ends the present limit, if there is one. Call it after node:vm has terminated the work, because `run` then cannot. */
+  end(): void {
+    const { count } = this.#watched;
+    Atomics.add(count, 0, Atomics.load(count, 0) % 2);
+    this.#attempt = undefined;
   }
 
   /** The work has made progress, so its CPU time counts from now. */
@@ -180,8 +189,11 @@ export function startWatchdog(): CpuLimit {
 }
 
 /** As `CpuLimit.run`. Under a debugger there is no limit, because the work may rest at a breakpoint for any time. */
-export const runWithin = (limits: TimeLimits, work: () => void): void =>
-  inspectorUrl() === undefined ? startWatchdog().run(work, limits) : work();
+export const runWithin = (limits: TimeLimits, work: () => void, now?: () => number): void =>
+  inspectorUrl() === undefined ? startWatchdog().run(work, limits, now) : work();
+
+/** As `CpuLimit.end`. */
+export const endLimit = (): void => cpuLimit?.end();
 
 /** As `CpuLimit.watch`, and without a limit under a debugger. */
 export const watchSteps = (cpuMs: number, now: () => number): (() => void) =>

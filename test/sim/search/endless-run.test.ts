@@ -17,7 +17,7 @@ test("an endless loop in a member is a violation with the command that repeats i
   vi.spyOn(WatchHub.prototype, "tick").mockImplementation(() => {
     for (;;);
   });
-  expect(runOnCore({ tasks: storeTasks(3), mode: defaultMode, firstLimitMs: 100 })).toMatchObject([
+  expect(runOnCore({ tasks: storeTasks(3), mode: defaultMode, stepLimitMs: 100 })).toMatchObject([
     {
       result: {
         verdict: "violated",
@@ -26,26 +26,6 @@ test("an endless loop in a member is a violation with the command that repeats i
       },
     },
   ]);
-});
-
-test("a run that outlasts its limit again and again holds while it gets further", () => {
-  const { tick } = WatchHub.prototype;
-  // Only the limit ends these loops, and each comes later in the run than the last.
-  const ticksUntilLoop: number[] = [];
-  let ticks = 0;
-  vi.spyOn(WatchHub.prototype, "tick").mockImplementation(function (this: WatchHub, ...values) {
-    if (++ticks === ticksUntilLoop[0]) {
-      ticks = 0;
-      ticksUntilLoop.shift();
-      for (;;);
-    }
-    return tick.apply(this, values);
-  });
-  runOnCore({ tasks: storeTasks(1), mode: defaultMode });
-  ticksUntilLoop.push(1, ticks);
-  ticks = 0;
-  const outcomes = runOnCore({ tasks: storeTasks(1), mode: defaultMode, firstLimitMs: 200 });
-  expect([ticksUntilLoop, outcomes]).toMatchObject([[], [{ result: { verdict: "holds" } }]]);
 });
 
 test("a snapshot whose chunks never end breaks a rule, and keeps its plan", () => {
