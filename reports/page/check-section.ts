@@ -81,8 +81,8 @@ function violationBlock({ rule, text, calls, watches }: Violation, history: read
       escapeHtml(call.member),
       historyTimeText(call.atMs, ownTimesOf(history)),
       returned === undefined ? "–" : historyTimeText(returned.atMs, ownTimesOf(history)),
-      escapeHtml(call.request),
-      escapeHtml(returned?.answer ?? returnText(undefined)),
+      escapeHtml(call.request()),
+      escapeHtml(returned?.answer() ?? returnText(undefined)),
     ]),
     ...opens.map((open) => [
       linkTo(`watch-${open.watch}`, `watch ${open.watch}`),

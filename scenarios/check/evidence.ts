@@ -43,7 +43,7 @@ const evidence: { readonly [Name in CheckName]: Evidence } = {
   },
   watch: {
     lack: "no watch received an event",
-    errorsIn: ({ events }) => events.flatMap((event) => (event.type === "watchEnd" ? event.reason : [])),
+    errorsIn: ({ events }) => events.filter((event) => event.type === "watchEnd").map(({ reason }) => reason),
     attemptsIn: ({ watches }) =>
       watches.length > 0 && watches.every(({ replies }) => replies.length === 0)
         ? `none of ${counted(watches.length, "watch", "watches")} received a reply`
@@ -161,7 +161,8 @@ function unansweredOf(workload: AnyStoreWorkload, kind: "reads" | "writes") {
 
 function errorsOf(isOfKind: (op: Op) => boolean): NonNullable<Evidence["errorsIn"]> {
   return ({ ops, events }) => {
-    const ids = new Set(ops.filter(isOfKind).map(({ id }) => id));
+    const ids = new Set(ops.filter((op) => !isAnswered(op) && isOfKind(op)).map(({ id }) => id));
+    if (ids.size === 0) return [];
     return events.flatMap((it) => (it.type === "return" && it.outcome !== "ok" && ids.has(it.id) ? it.error : []));
   };
 }

@@ -31,6 +31,7 @@ const isPrintable = (character: string): boolean => character !== "" && !unprint
  * @param length that of the whole, if `bytes` is only its beginning
  */
 export function quoteBytes(bytes: string, shownMax = 64, length = bytes.length): string {
+  if (length <= shownMax && !special.test(bytes)) return `"${bytes}"`;
   const shown = length > shownMax ? bytes.slice(0, characterStart(bytes, shownMax)) : bytes;
   // Each odd piece is special. The text between two of them can be empty.
   const pieces = shown.split(special);

@@ -3,21 +3,22 @@
  * say which member answered.
  */
 import type { DescribedCall, JepsenCalls } from "../../../scenarios/check/jepsen/calls.ts";
+import type { Mask } from "../../../scenarios/secrets/mask.ts";
 import { type ShownEvent, storeLane } from "./shown-history.ts";
 
 const outcomes = { ok: "ok", fail: "failed", info: "unknown" } as const;
 
-/** A history without times gets one millisecond for each event. */
-export function shownEventsOfJepsen(calls: JepsenCalls): ShownEvent[] {
+/** A history without times gets one millisecond for each event. @param mask see `shownHistoryOf` */
+export function shownEventsOfJepsen(calls: JepsenCalls, mask: Mask = (text) => text): ShownEvent[] {
   const clients = new Map<string, number>();
   const placed = calls.nemesis.map(({ position, atMs = position, text }): Placed => {
-    return [position, { type: "fault", atMs, fault: "nemesis", members: [], result: "done", detail: text }];
+    return [position, { type: "fault", atMs, fault: "nemesis", members: [], result: "done", detail: mask(text) }];
   });
   for (let index = 0; index < calls.length; index++) {
     const call = calls.at(index);
     const client = clients.get(call.process) ?? clients.size + 1;
     clients.set(call.process, client);
-    placed.push(...eventsOf(call, client));
+    placed.push(...eventsOf(call, client, mask));
   }
   return placed.sort(([a], [b]) => a - b).map(([, event]) => event);
 }
@@ -27,17 +28,22 @@ type Placed = readonly [position: number, event: ShownEvent];
 function eventsOf(
   { id, process, f, request, answer, outcome, call, ret, callMs, retMs }: DescribedCall,
   client: number,
+  mask: Mask,
 ): Placed[] {
   // The timeline gives the lane of a crashed process to the next one, unless it has a name instead of a number.
   const caller = /^\d+$/.test(process)
     ? { client: Number(process) }
-    : { client: -client, caller: `process ${process}` };
-  const text = request === "nil" ? f : `${f} ${request}`;
+    : { client: -client, caller: mask(`process ${process}`) };
+  const text = (): string => {
+    const value = request();
+    return mask(value === "nil" ? f : `${f} ${value}`);
+  };
   const called: Placed = [
     call,
     { type: "call", id, ...caller, noun: "process", member: storeLane, atMs: callMs ?? call, kind: f, request: text },
   ];
   if (ret === undefined || outcome === "open") return [called];
   const shown = outcomes[outcome];
-  return [called, [ret, { type: "return", id, atMs: retMs ?? ret, outcome: shown, answer: answer ?? shown }]];
+  const answerText = (): string => (outcome === "ok" ? mask(answer()) : shown);
+  return [called, [ret, { type: "return", id, atMs: retMs ?? ret, outcome: shown, answer: answerText }]];
 }

@@ -16,7 +16,18 @@ export type ShownPair = Pair<ShownCall, ShownReturn>;
 export function pairOperations(history: readonly HistoryEvent[]): OperationPair[];
 export function pairOperations(history: readonly ShownEvent[]): ShownPair[];
 export function pairOperations(history: readonly (HistoryEvent | ShownEvent)[]): Pair<unknown, unknown>[] {
-  const returns = new Map<number, unknown>();
-  for (const event of history) if (event.type === "return") returns.set(event.id, event);
-  return history.filter((event) => event.type === "call").map((call) => ({ call, returned: returns.get(call.id) }));
+  const pairs: { readonly call: unknown; returned: unknown }[] = [];
+  const open = new Map<number, (typeof pairs)[number]>();
+  for (const event of history) {
+    if (event.type === "call") {
+      const pair = { call: event, returned: undefined };
+      pairs.push(pair);
+      open.set(event.id, pair);
+    } else if (event.type === "return") {
+      const pair = open.get(event.id);
+      if (pair !== undefined) pair.returned = event;
+      open.delete(event.id);
+    }
+  }
+  return pairs;
 }

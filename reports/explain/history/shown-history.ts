@@ -1,6 +1,6 @@
 /*
  * A history as a page shows it: requests and answers are text. Histories of other systems, whose operations etcd does not
- * have, can take this form too.
+ * have, can take this form too. Those texts are made on demand, because a page shows only a part of a large history.
  */
 
 import type {
@@ -12,33 +12,42 @@ import type {
   WatchReplyEvent,
 } from "../../../scenarios/history/history.ts";
 import { operationText, quoteBytes, returnText } from "../../../scenarios/history/operation-text.ts";
+import { type Mask, withMask } from "../../../scenarios/secrets/mask.ts";
 import { withCredibleTerms } from "./polled-roles.ts";
 
-export interface ShownCall extends Pick<CallEvent, "type" | "id" | "client" | "atMs" | "member" | "caller"> {
+export interface ShownCall extends Pick<CallEvent, "type" | "id" | "client" | "atMs" | "member"> {
+  readonly caller?: string | undefined;
   /** The kind of call, for example "put". */
   readonly kind: string;
-  readonly request: string;
+  readonly request: () => string;
   /** What the history's tool calls a client. Default: "client". */
   readonly noun?: string;
 }
-export interface ShownReturn extends Pick<ReturnEvent, "type" | "id" | "atMs" | "outcome" | "answeredBy"> {
-  readonly answer: string;
-  readonly revision?: number;
+export interface ShownReturn extends Pick<ReturnEvent, "type" | "id" | "atMs" | "outcome"> {
+  readonly answeredBy?: string | undefined;
+  readonly answer: () => string;
+  readonly revision?: number | undefined;
 }
 export type ShownEvent = Exclude<HistoryEvent, CallEvent | ReturnEvent> | ShownCall | ShownReturn;
 
-/** Each event keeps its position. */
-export function shownHistoryOf(history: readonly HistoryEvent[]): ShownEvent[] {
+/** Each event keeps its position. @param mask for a history that may have secrets */
+export function shownHistoryOf(history: readonly HistoryEvent[], mask?: Mask): ShownEvent[] {
+  const hide: Mask = mask ?? ((text) => text);
+  const shownCall = ({ type, id, client, atMs, member, caller, operation }: CallEvent): ShownCall => {
+    const kind = operation.op === "invoke" ? operation.name : operation.op;
+    const request = () => hide(operationText(operation));
+    return { type, id, client, atMs, member: hide(member), caller: caller && hide(caller), kind, request };
+  };
+  const shownReturn = (event: ReturnEvent): ShownReturn => {
+    const { type, id, atMs, outcome, answeredBy } = event;
+    const revision = event.outcome === "ok" ? event.revision : undefined;
+    const answer = () => hide(returnText(event));
+    return { type, id, atMs, outcome, answeredBy: answeredBy && hide(answeredBy), revision, answer };
+  };
   return withCredibleTerms(history).map((event) => {
-    if (event.type === "call") {
-      const { operation } = event;
-      return {
-        kind: operation.op === "invoke" ? operation.name : operation.op,
-        request: operationText(operation),
-        ...event,
-      };
-    }
-    return event.type === "return" ? { ...event, answer: returnText(event) } : event;
+    if (event.type === "call") return shownCall(event);
+    if (event.type === "return") return shownReturn(event);
+    return mask === undefined ? event : withMask(event, mask, []);
   });
 }
 

@@ -17,14 +17,13 @@ export interface OperationFigures {
 
 /** One row for each kind of operation, in order of names. */
 export function figuresOf(pairs: readonly ShownPair[]): OperationFigures[] {
-  const kinds = [...new Set(pairs.map(({ call }) => call.kind))].sort((a, b) => (a < b ? -1 : 1));
-  return kinds.map((op) => {
-    const mine = pairs.filter(({ call }) => call.kind === op);
-    const durations: number[] = [];
-    for (const { call, returned } of mine) {
-      if (returned?.outcome === "ok") durations.push(returned.atMs - call.atMs);
-    }
-    durations.sort((a, b) => a - b);
+  const byKind = new Map<string, number[]>();
+  for (const { call, returned } of pairs) {
+    const durations = byKind.getOrInsertComputed(call.kind, () => []);
+    if (returned?.outcome === "ok") durations.push(returned.atMs - call.atMs);
+  }
+  return [...byKind.keys()].sort().map((op) => {
+    const durations = Float64Array.from(byKind.get(op) ?? []).sort();
     const at = (share: number) => durations[Math.min(durations.length - 1, Math.floor(durations.length * share))];
     return { op, p50Ms: at(0.5), p99Ms: durations.length < 100 ? undefined : at(0.99), maxMs: durations.at(-1) };
   });

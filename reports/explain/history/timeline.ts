@@ -213,8 +213,8 @@ function clientLanes(pairs: readonly ShownPair[], endMs: number, evidence: Reado
       outcome,
       call.client,
       call.member,
-      call.request,
-      returned?.answer ?? returnText(undefined),
+      call.request(),
+      returned?.answer() ?? returnText(undefined),
       evidence.has(call.id) ? 1 : 0,
       call.kind,
     ]);

@@ -11,7 +11,7 @@ import { pairOperations } from "../../explain/history/pairs.ts";
 import { callerOf, type ShownEvent, shownHistoryOf, storeLane } from "../../explain/history/shown-history.ts";
 import { ownTimesOf } from "../../explain/history/summary.ts";
 import { faultlineLine } from "../../host/command-line.ts";
-import { masked } from "../../host/secrets.ts";
+import { masked, presentMask } from "../../host/secrets.ts";
 import { pageOf } from "../../page/page.ts";
 import { type HistoryVerdict, tallyOfFile } from "./check-history.ts";
 import type { History } from "./read-history.ts";
@@ -37,17 +37,22 @@ export function pageOfHistory(read: History, checked: HistoryVerdict, argv: read
   } as const;
   const file = { origin: masked(`${name} · ${format}`), lacks: missing, hasTimes: true };
   if (contents.type === "events") {
-    const history = contents.events;
-    const shownHistory = shownHistoryOf(format === "faultline" ? history : history.map(atStore));
-    return pageOf(masked({ ...run, history, shownHistory }), {
-      file: { ...file, hasTimes: ownTimesOf(history) === undefined },
-    });
+    const { events } = contents;
+    const shownHistory = shownHistoryOf(format === "faultline" ? events : events.map(atStore), presentMask());
+    // Only the explanation of a failure reads the calls themselves, and their mask takes long.
+    const history = verdict === "holds" ? events.filter(({ type }) => type !== "call" && type !== "return") : events;
+    return pageOf(
+      { ...masked({ ...run, history }), shownHistory },
+      {
+        file: { ...file, hasTimes: ownTimesOf(events) === undefined },
+      },
+    );
   }
-  const shownHistory = shownEventsOfJepsen(contents.calls);
+  const shownHistory = shownEventsOfJepsen(contents.calls, presentMask());
   const untimed = { ...file, lacks: [...missing, "times: each event counts as one millisecond"], hasTimes: false };
   const hasTimes = contents.calls.length > 0 && contents.calls.at(0).callMs !== undefined;
   const story = evidenceSteps(shownHistory, checks);
-  return pageOf(masked({ ...run, history: [], shownHistory, story }), { file: hasTimes ? file : untimed });
+  return pageOf({ ...masked({ ...run, history: [], story }), shownHistory }, { file: hasTimes ? file : untimed });
 }
 
 /** Other formats name no member. A watch of a robustness report has its file in that field, and no client. */
@@ -64,7 +69,7 @@ function evidenceSteps(history: readonly ShownEvent[], checks: readonly CheckRes
   return pairOperations(history)
     .filter(({ call }) => evidence.has(call.id))
     .map(({ call, returned }) => {
-      const text = `${callerOf(call)}: ${call.request} → ${returned?.answer ?? "no answer"}`;
+      const text = `${callerOf(call)}: ${call.request()} → ${returned?.answer() ?? "no answer"}`;
       return { atMs: call.atMs, kind: "call", text, call: call.id, isEvidence: true };
     });
 }

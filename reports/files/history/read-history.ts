@@ -154,7 +154,10 @@ function filesIn(directory: string, names: readonly string[]): string[] {
 async function* bytesOf(file: string): AsyncGenerator<Uint8Array> {
   try {
     if (statSync(file).size > historyBytesMax) throw tooLarge(file);
-    yield* createReadStream(file, { highWaterMark: pieceBytes });
+    // Each read wakes another thread, so one read gives many pieces.
+    const reads: AsyncIterable<Buffer> = createReadStream(file, { highWaterMark: 32 * pieceBytes });
+    for await (const bytes of reads)
+      for (let at = 0; at < bytes.length; at += pieceBytes) yield bytes.subarray(at, at + pieceBytes);
   } catch (cause) {
     if (!(cause instanceof Error && "code" in cause)) throw cause;
     throw new UsageError(`cannot read ${file} (${cause.code}); give a history file or the directory of a run`, {

@@ -102,11 +102,12 @@ class HistoryDescriber {
       case "call": {
         const client = callerOf(event);
         this.#calls.set(event.id, { client, member: event.member });
-        return { kind: "request", lane: client, to: event.member, text: event.request, call: event.id };
+        return { kind: "request", lane: client, to: event.member, text: event.request(), call: event.id };
       }
       case "return": {
         const { client, member } = this.#calls.get(event.id) ?? { client: "", member: "" };
-        const { id: call, answer: text, revision, answeredBy: lane = member } = event;
+        const { id: call, revision, answeredBy: lane = member } = event;
+        const text = event.answer();
         if (event.outcome === "unknown") return { kind: "note", lane: client, text, call };
         if (revision) this.#revision = Math.max(this.#revision, revision);
         return [

@@ -104,18 +104,24 @@ interface Sighting {
 
 /** Finds acknowledged writes whose revision belongs to another change. Of the writers of one revision, one can be right. */
 function replacedWrites(history: CompactHistory): Violation[] {
-  const writers = Map.groupBy(acknowledgedWritesOf(history), ({ revision }) => revision);
+  // By revision. A list is several times faster than a map of a million numbers.
+  const writers: [Op, ...Op[]][] = [];
+  for (const op of acknowledgedWritesOf(history)) {
+    const all = writers[op.revision];
+    if (all === undefined) writers[op.revision] = [op];
+    else all.push(op);
+  }
   const contradicted: Violation[] = [];
   const lastSightings = new Map<readonly Op[], Sighting>();
   forEachSighting(history, (sighting) => {
-    const all = writers.get(sighting.kv.modRevision);
+    const all = writers[sighting.kv.modRevision];
     const last = all?.at(-1);
     // An earlier answer says nothing about the fate of that write.
     if (all === undefined || last === undefined || sighting.at < last.call) return;
     if (!all.some((op) => mayHaveWritten(op, sighting.kv))) contradicted.push(contradictionOf(last, sighting));
     else if (all.length > 1 && sighting.at > (lastSightings.get(all)?.at ?? -1)) lastSightings.set(all, sighting);
   });
-  const shared = [...writers.values()]
+  const shared = Object.values(writers)
     .filter((all) => all.length > 1)
     .sort(([a], [b]) => a.revision - b.revision)
     .flatMap((all) => losersAmong(all, lastSightings.get(all)));
@@ -203,13 +209,14 @@ function finalOpsOfEachNode({ meta, clusterEvents, ops }: CompactHistory): Op[][
 /** Returns for each key the last linearizable read that covers it completely. */
 function finalReads(history: CompactHistory, ops: readonly Op[]): (FinalRead | undefined)[] {
   const last: (FinalRead | undefined)[] = new Array(history.keys.length).fill(undefined);
-  for (const op of ops) {
+  // Backwards, most reads replace nothing.
+  for (const op of ops.toReversed()) {
     const { step, answer } = op;
+    if (step.kind !== "range" || (step.high === step.low + 1 && (last[step.low]?.op.ret ?? -1) > op.ret)) continue;
     if (op.role !== "ordered" || answer?.op !== "range" || step.source.op !== "range") continue;
     if (step.revision > 0 || step.source.keysOnly === true || step.source.countOnly === true || answer.more) continue;
     if (step.high === step.low + 1) {
-      const other = last[step.low];
-      if (other === undefined || other.op.ret < op.ret) last[step.low] = { op, kv: answer.kvs[0] };
+      last[step.low] = { op, kv: answer.kvs[0] };
       continue;
     }
     const shown = new Map(answer.kvs.map((kv) => [kv.key, kv]));

@@ -37,8 +37,8 @@ export function operationsByLease({ ops, meta }: CheckContext["history"]): Lease
     return found;
   };
   for (const op of ops) {
-    const { source } = op.step;
-    if (op.outcome === "failed") continue;
+    const { kind, source } = op.step;
+    if (op.outcome === "failed" || (kind !== "grant" && kind !== "revoke" && kind !== "other")) continue;
     const answer = op.answer;
     if (source.op === "leaseGrant") {
       const lease = answer?.op === "leaseGrant" ? answer.lease : source.lease;

@@ -26,12 +26,11 @@ import {
 } from "./lease-operations.ts";
 
 export function checkLeases(context: CheckContext): CheckResult {
-  const { history, log } = context;
-  const leases = operationsByLease(history);
+  const leases = operationsByLease(context.history);
   if (leases.length === 0) return resultOf("leases", [], 0, "no leases were used");
   const check = new LeaseCheck(context, leases.length === 1);
   const violations = leases.flatMap((operations) => [...check.check(operations)]);
-  if (violations.length === 0 && !log.exact) return unorderedResult("leases", leases.length, "leases");
+  if (violations.length === 0 && !context.log.exact) return unorderedResult("leases", leases.length, "leases");
   return resultOf(
     "leases",
     violations,

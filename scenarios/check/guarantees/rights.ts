@@ -24,6 +24,7 @@ export function checkRights(context: CheckContext): CheckResult {
   const logins = new Map<number, Op>();
   const passwords: Op[] = [];
   for (const op of history.ops) {
+    if (op.role !== "observation") continue;
     const { source } = op.step;
     if (source.op === "login") logins.set(op.id, op);
     if (source.op !== "auth" || op.outcome === "failed") continue;
@@ -34,8 +35,9 @@ export function checkRights(context: CheckContext): CheckResult {
   const violations: Violation[] = [];
   let judged = 0;
   for (const op of history.ops) {
+    if (op.user === undefined || op.role !== "ordered" || op.outcome === "unknown") continue;
     const { source } = op.step;
-    if (!isKv(source) || op.role !== "ordered" || op.user === undefined || op.outcome === "unknown") continue;
+    if (!isKv(source)) continue;
     const window = windowOf(op);
     const leases = leasesOf(source);
     let needs = requiredRights(source);

@@ -11,9 +11,9 @@ import { staleReadsOf } from "../stale-reads.ts";
 import { type CheckResult, resultOf, unknownResult, unorderedResult, type Violation, violationBy } from "../verdict.ts";
 
 export function checkSerializable(context: CheckContext): CheckResult {
-  const { history, log } = context;
-  const reads = staleReadsOf(history);
+  const reads = staleReadsOf(context.history);
   if (reads.length === 0) return resultOf("serializable", [], 0, "no serializable reads");
+  const { log } = context;
   const violations = readsThatGoBack(context);
   if (log.past === undefined) {
     if (violations.length > 0) return resultOf("serializable", violations, reads.length, "");

@@ -7,6 +7,7 @@ import type { CheckContext } from "../context.ts";
 import { type CheckResult, resultOf, unknownResult } from "../verdict.ts";
 
 export function checkWatches(context: CheckContext): CheckResult {
+  if (context.history.watches.length === 0) return resultOf("watch", [], 0, "no watches");
   const { history, log, fit } = context;
   const { violations, events } = fit.watches;
   if (violations.length === 0 && fit.watchesUnsettled) {

@@ -43,9 +43,9 @@ export interface DescribedCall {
   readonly id: number;
   readonly process: string;
   readonly f: string;
-  readonly request: string;
-  /** Undefined unless the outcome is "ok". */
-  readonly answer: string | undefined;
+  readonly request: () => string;
+  /** Only if the outcome is "ok". */
+  readonly answer: () => string;
   readonly outcome: Outcome;
   /** Positions among all events. */
   readonly call: number;
@@ -239,13 +239,13 @@ export class JepsenCalls {
 
   at(index: number): DescribedCall {
     const { values } = this;
-    const [outcome, key, request] = [this.outcome(index), this.key(index), values.text(this.request(index))];
+    const [outcome, key, request] = [this.outcome(index), this.key(index), this.request(index)];
     return {
       id: this.id(index),
       process: this.lacksProcesses ? "0" : values.text(this.process(index)),
       f: this.f(index) === nil ? "txn" : this.name(index),
-      request: key === nil ? request : `[${values.text(key)} ${request}]`,
-      answer: outcome === "ok" ? values.text(this.answer(index)) : undefined,
+      request: () => (key === nil ? values.text(request) : `[${values.text(key)} ${values.text(request)}]`),
+      answer: () => values.text(this.answer(index)),
       outcome,
       call: this.call(index),
       ret: outcome === "open" ? undefined : this.#cell(index, column.ret),
