@@ -37,7 +37,7 @@ import type { RunMode } from "../scopes/scope.ts";
 import { scenarioScope, scopes } from "../scopes/scopes.ts";
 import { defaultJobs } from "../search/default-jobs.ts";
 import type { SearchOptions } from "../search/guided/guided-search.ts";
-import { clusterBatches, mixedBatches, seedsOfShard, smallBatches, smallRunsPerSeed } from "../search/seed-batches.ts";
+import { clusterBatches, mixedBatches, seedsOfShard, smallBatches, smallSeedsPerSeed } from "../search/seed-batches.ts";
 import type { RunTask } from "../search/worker.ts";
 import { followsRealDate } from "../targets/folder/dates.ts";
 import { keptFolder } from "../targets/folder/subject.ts";
@@ -319,7 +319,7 @@ function chooseSearch(selection: Selection, flags: CampaignFlags): Campaign["sea
   const budget = searchBudgetOf(flags);
   if (budget === undefined) return undefined;
   const seeds = seedsOf(flags);
-  const from = "seed" in seeds ? seeds.seed : (seeds.to + 1) * smallRunsPerSeed;
+  const from = "seed" in seeds ? seeds.seed : (seeds.to + 1) * smallSeedsPerSeed;
   const { first, step } = seedsOfShard({ from, to: from }, selection.shard);
   const turns = "seed" in seeds ? selection.named.map((scenario) => ({ scenario, seed: first })) : [];
   verifyScenarios(selection, turns);

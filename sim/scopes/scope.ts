@@ -8,7 +8,7 @@ import type { RunResult, Trace } from "../../scenarios/verdict/run-result.ts";
 
 /** What commands do with a plan. `Kind` is the type of the plans. A store's client makes a run asynchronous. */
 export interface PlanScope<Kind extends AnyPlan = AnyPlan> {
-  /** A small scope has no clients, no scenarios and no timeline. One of its runs takes about a millisecond. */
+  /** A small scope has no clients, no scenarios and no timeline. One of its runs takes milliseconds. */
   readonly isSmall: boolean;
   /** Simulates the plan and checks the run. */
   run(plan: Kind, mode?: RunMode): RunResult<Kind> | Promise<RunResult<Kind>>;

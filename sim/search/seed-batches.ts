@@ -1,5 +1,5 @@
 /*
- * Turns the seeds of a campaign into batches. A run of a small scope takes about a millisecond, so many share one batch.
+ * Turns the seeds of a campaign into batches. A run of a small scope takes milliseconds, so many share one batch.
  */
 
 import type { SeedRange } from "../../reports/campaign/seeds.ts";
@@ -7,8 +7,10 @@ import type { Shard } from "../../reports/host/shard.ts";
 import { type ScopeName, smallScopeNames } from "../../scenarios/plan/step-plan.ts";
 import type { RunTask } from "./worker.ts";
 
-/** Runs of each small scope that accompany one seed of a campaign over all scopes. */
-export const smallRunsPerSeed = 10;
+/** In a campaign over all scopes, each seed owns this many seeds of the small scopes. */
+export const smallSeedsPerSeed = 10;
+/** How many of them run. A run of `server` costs as much as four of the others, so each scope gets a similar time. */
+const smallRunsPerSeed = { raft: 3, store: 3, server: 1 } as const;
 const batchRuns = 50;
 export const clusterBatchRunsMax = 8;
 /** Runs share a batch only if this many batches remain. With fewer, some threads would be idle near the end. */
@@ -57,8 +59,10 @@ export function* clusterBatches(tasks: Iterable<RunTask>, count: number): Genera
 export function* mixedBatches(tasks: Iterable<RunTask>): Generator<readonly RunTask[]> {
   let lastSeed: number | undefined;
   for (const task of tasks) {
-    const seeds = { first: task.seed * smallRunsPerSeed, step: 1, count: smallRunsPerSeed };
-    if (task.seed !== lastSeed) for (const scope of smallScopeNames) yield* smallBatches(scope, seeds);
+    const first = task.seed * smallSeedsPerSeed;
+    if (task.seed !== lastSeed)
+      for (const scope of smallScopeNames)
+        yield* smallBatches(scope, { first, step: 1, count: smallRunsPerSeed[scope] });
     lastSeed = task.seed;
     yield [task];
   }

@@ -1,6 +1,6 @@
 /*
  * Runs the plan of a small scope and records its events. It finds the state at an event by running the plan again, which
- * takes about a millisecond.
+ * takes milliseconds.
  */
 import type { MemberSnapshot, TraceEvent } from "../../../scenarios/history/trace.ts";
 import type { StepPlan } from "../../../scenarios/plan/step-plan.ts";

@@ -58,7 +58,7 @@ test("a campaign mixes the scopes and reports its coverage, and still gives one 
   const { code, runs, stderr } = await faultline("sim --seeds 2 --jobs 1 --json --points --verbose");
   expect([code, runs.length]).toEqual([0, 2]);
   expect(stderr).toMatch(/^holds +2 runs, 0 failed/m);
-  expect(stderr).toMatch(/^scopes +raft 20 runs .*store 20 runs .*server 20 runs .*cluster 2 runs/m);
+  expect(stderr).toMatch(/^scopes +raft 6 runs .*store 6 runs .*server 2 runs .*cluster 2 runs/m);
   expect(stderr).toMatch(/^points +[1-9]\d+ of \d+ reached/m);
   expect(stderr).toMatch(/^ +0 runs {2}\S+: [A-Z]/m);
 });
