@@ -17,16 +17,16 @@ export function pairOperations(history: readonly HistoryEvent[]): OperationPair[
 export function pairOperations(history: readonly ShownEvent[]): ShownPair[];
 export function pairOperations(history: readonly (HistoryEvent | ShownEvent)[]): Pair<unknown, unknown>[] {
   const pairs: { readonly call: unknown; returned: unknown }[] = [];
-  const open = new Map<number, (typeof pairs)[number]>();
+  // A list is several times faster than a map of a million numbers.
+  const byId: typeof pairs = [];
   for (const event of history) {
     if (event.type === "call") {
       const pair = { call: event, returned: undefined };
       pairs.push(pair);
-      open.set(event.id, pair);
+      byId[event.id] = pair;
     } else if (event.type === "return") {
-      const pair = open.get(event.id);
+      const pair = byId[event.id];
       if (pair !== undefined) pair.returned = event;
-      open.delete(event.id);
     }
   }
   return pairs;

@@ -66,10 +66,10 @@ const stepsMax = 40;
 
 function evidenceSteps(history: readonly ShownEvent[], checks: readonly CheckResult[]): StoryStep[] {
   const evidence = new Set(firstViolationOf({ checks })?.calls.slice(-stepsMax));
-  return pairOperations(history)
-    .filter(({ call }) => evidence.has(call.id))
-    .map(({ call, returned }) => {
+  return pairOperations(history.filter((event) => "id" in event && evidence.has(event.id))).map(
+    ({ call, returned }) => {
       const text = `${callerOf(call)}: ${call.request()} → ${returned?.answer() ?? "no answer"}`;
       return { atMs: call.atMs, kind: "call", text, call: call.id, isEvidence: true };
-    });
+    },
+  );
 }

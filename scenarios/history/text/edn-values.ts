@@ -115,7 +115,7 @@ export class EdnValues {
   /** Returns the value as EDN, with at most `itemsMax` items of each collection. */
   text(value: EdnValue, itemsMax = 50): string {
     const kind = this.kindOf(value);
-    const items = Array.from(this.itemsOf(value).subarray(0, itemsMax), (item) => this.text(item, itemsMax)).join(" ");
+    const items = isCollection(value) ? this.#itemsText(value, itemsMax) : "";
     switch (kind) {
       case "nil":
       case "atom":
@@ -133,6 +133,13 @@ export class EdnValues {
       default:
         return unreachable(kind);
     }
+  }
+
+  #itemsText(collection: EdnValue, itemsMax: number): string {
+    const length = Math.min(itemsMax, this.#collections.lengthAt(positionOf(collection)) - 1);
+    const texts: string[] = [];
+    for (let at = 0; at < length; at++) texts.push(this.text(this.itemOf(collection, at), itemsMax));
+    return texts.join(" ");
   }
 
   #intern(text: string): EdnValue {
