@@ -4,11 +4,11 @@
 
 import { createHash } from "node:crypto";
 import { type Finding, findingsOf, shrunkCauseOf } from "../../scenarios/verdict/signature/signatures.ts";
-import { explanationOf, firstViolationOf } from "../explain/explanation.ts";
+import { firstViolationOf } from "../explain/explanation.ts";
 import { slipText } from "../explain/repeat-line.ts";
 import { escapeHtml } from "../host/html.ts";
 import { markupText } from "../host/markup.ts";
-import { type PicturedRun, pictureOf, verdictHeading } from "./diagram/picture.ts";
+import { keptExplanationOf, type PicturedRun, pictureOf, verdictHeading } from "./diagram/picture.ts";
 import { quietNote } from "./notes.ts";
 
 /** Further causes have only their sentence. */
@@ -33,10 +33,10 @@ export function causePartsOf(run: PicturedRun, shrunk: PicturedRun | undefined):
   const findings = run.history.length === 0 ? [] : findingsOf({ ...run, plan });
   const top = findings.find(({ violation }) => violation === firstViolationOf(run));
   const others = findings.filter((finding) => finding !== top);
-  const headlines = new Set([explanationOf(shrunk ?? run)?.name]);
+  const headlines = new Set([keptExplanationOf(shrunk ?? run)?.name]);
   const sections = others.map((finding, position) => {
     const shown = showingOnly(run, finding);
-    const headline = explanationOf(shown)?.name;
+    const headline = keptExplanationOf(shown)?.name;
     const isRepeated = headlines.has(headline);
     headlines.add(headline);
     return sectionOf(shown, finding.cause, { isRepeated, hasPicture: position < picturesMax });

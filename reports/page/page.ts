@@ -14,7 +14,7 @@ import type { Trace } from "../../scenarios/verdict/run-result.ts";
 import { shownChecksOf } from "../explain/check-names.ts";
 import { hasRecord } from "../explain/drill-record.ts";
 import { drillTrialText } from "../explain/drill-trial.ts";
-import { explanationOf, firstViolationOf } from "../explain/explanation.ts";
+import { firstViolationOf } from "../explain/explanation.ts";
 import { heldChecksOf } from "../explain/held-text.ts";
 import { pairOperations } from "../explain/history/pairs.ts";
 import { shownHistoryOf } from "../explain/history/shown-history.ts";
@@ -27,7 +27,7 @@ import { accountSection } from "./account-section.ts";
 import { causePartsOf } from "./cause-sections.ts";
 import { checkSection } from "./check-section.ts";
 import { cyclePicture } from "./diagram/cycle.ts";
-import { type PicturedRun, pictureOf, verdictHeading } from "./diagram/picture.ts";
+import { keptExplanationOf, type PicturedRun, pictureOf, verdictHeading } from "./diagram/picture.ts";
 import { documentOf } from "./document.ts";
 import { messageSection } from "./message-section.ts";
 import { commandBox, findingNote, likelyNote, quietNote, testedNote, warning } from "./notes.ts";
@@ -71,8 +71,9 @@ const eventsReplayedAtOnceMax = 150_000;
 /** @returns a complete HTML document that refers to no other file or host */
 export function pageOf(run: PicturedRun, extras: PageExtras = {}): string {
   const history = run.shownHistory ?? shownHistoryOf(withObservedOnsets(run.history, run.impacts));
-  const pictured = extras.shrunk ?? { ...run, shownHistory: history };
-  const explanation = explanationOf(pictured);
+  const whole = { ...run, shownHistory: history };
+  const pictured = extras.shrunk ?? whole;
+  const explanation = keptExplanationOf(pictured);
   // Without a violation, a diagram could show only arbitrary events. A small scope has no timeline to show instead.
   const hasPicture = run.verdict !== "holds" || run.scope !== undefined;
   const buttons = extras.simulator === undefined ? [] : replayButtons(run, extras.shrunk, hasPicture);
@@ -81,13 +82,13 @@ export function pageOf(run: PicturedRun, extras: PageExtras = {}): string {
     hasPicture ? replay : "",
     testSection([run]),
     ranCommands(run) ? messageSection(pictured) : "",
-    ...detailSections({ ...run, shownHistory: history }, extras),
+    ...detailSections(whole, extras),
     hasPicture ? "" : replay,
     extras.file === undefined ? aboutSection(run) : "",
     extras.steps === undefined ? "" : eventSection(extras.steps),
   ].join("\n");
   const origin = extras.file?.origin ?? originOf(run, pictured);
-  const causes = causePartsOf({ ...run, shownHistory: history }, extras.shrunk);
+  const causes = causePartsOf(whole, extras.shrunk);
   // A bare history has none of the facts.
   const isRecord = extras.file === undefined && hasRecord([run]);
   const impacts = isRecord ? impactSection([run]) : "";
@@ -221,7 +222,7 @@ function detailSections(run: PicturedRun, { shrunk, file }: PageExtras): string[
   const hasEvents = history.some(({ type }) => type !== "meta");
   const trace = shrunk !== undefined && shown === run ? undefined : shown.trace;
   const first = shrunk === undefined || shown === shrunk ? firstViolationOf(shown)?.text : undefined;
-  const { sentence = "" } = explanationOf(shown) ?? {};
+  const { sentence = "" } = keptExplanationOf(shown) ?? {};
   const told = first !== undefined && (first.includes(sentence) || sentence.endsWith(first)) ? first : undefined;
   const { account, untested } = accountOfRun(run);
   const sharesMachine = file === undefined && run.world === "real" && !ranOnNodes(run);

@@ -41,6 +41,11 @@ export interface PicturedRun extends ExplainableRun, Pick<RunResult, "tool"> {
   readonly shownHistory?: readonly ShownEvent[];
 }
 
+const explanations = new WeakMap<PicturedRun, ReturnType<typeof explanationOf>>();
+
+/** Several sections of a page need the explanation, which takes seconds for a large history. */
+export const keptExplanationOf = (run: PicturedRun) => explanations.getOrInsertComputed(run, explanationOf);
+
 /** The style sheet shows the diagram whose width fits the screen. */
 const widths = { wide: 820, narrow: 368 } as const;
 /** Leaves room for a headline on a screen of 900 pixels. */
@@ -61,7 +66,7 @@ export const verdictBadge = (verdict: VerdictWord): Markup =>
 
 /** The verdict and the harm, then the broken rule with one sentence, and the origin of a divergence or the stack of a panic. */
 export function verdictHeading(run: PicturedRun, heading: "h1" | "h3"): Child {
-  const explanation = explanationOf(run);
+  const explanation = keptExplanationOf(run);
   const { name, sentence } = explanation ?? outcomeOf(run);
   // The picture has a legend of its own.
   const origin = explanation?.origin?.replace(extraLegend, "").trim() ?? "";
@@ -106,7 +111,7 @@ function outcomeOf(run: PicturedRun): Pick<Explanation, "name" | "sentence"> {
 }
 
 export function pictureOf(run: PicturedRun, { rowsMax = 30 } = {}): Markup {
-  const explanation = explanationOf(run);
+  const explanation = keptExplanationOf(run);
   const violation = firstViolationOf(run);
   const history = run.shownHistory ?? shownHistoryOf(run.history);
   const recorded = runEventsOf(isOfProgram(explanation) ? withoutFinalReads(history) : history, run.trace);
