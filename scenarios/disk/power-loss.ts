@@ -12,7 +12,7 @@ import { pageBytes, sectorBytes } from "./pages.ts";
 /** The random numbers of a power loss. */
 export type LossRandom = Pick<Random, "below">;
 
-const weights: { readonly [Kind in LossKind]: number } = { all: 3, data: 1, allButLast: 2, tail: 2, pages: 2 };
+const weights: Record<(typeof lossKinds)[number], number> = { all: 3, data: 1, allButLast: 2, tail: 2, pages: 2 };
 
 /** The kind of a power loss whose caller has chosen none. */
 export function someLossKind(random: LossRandom): LossKind {
@@ -28,7 +28,7 @@ export function someLossKind(random: LossRandom): LossKind {
  * @param times of the changes that may be lost, ascending
  */
 export function someCut(kind: LossKind, random: LossRandom, times: readonly number[]): number {
-  const keepsAll = kind === "data" || kind === "allButLast";
+  const keepsAll = kind === "data" || kind === "allButLast" || kind === "torn";
   const keptCount = kind === "all" ? 0 : keepsAll ? times.length : random.below(times.length + 1);
   return (times[keptCount] ?? Number.POSITIVE_INFINITY) - 1;
 }
@@ -40,7 +40,22 @@ export const allSectors = 2 ** sectorsPerPage - 1;
 interface WrittenPage {
   readonly start: number;
   readonly time: number;
+  readonly bytes: Uint8Array;
+  readonly before: Uint8Array;
+  readonly canTear: boolean;
 }
+
+/** The places within a write at which the disk can stop: it has so many whole pages, and these sectors of the next. */
+const tearsOf = (pages: readonly WrittenPage[]): { readonly count: number; readonly sectors: number }[] =>
+  pages.flatMap(({ time, bytes, before, canTear }, count) => {
+    const isChanged = (sector: number): boolean =>
+      bytes
+        .subarray(sector * sectorBytes, (sector + 1) * sectorBytes)
+        .some((byte, at) => byte !== before[sector * sectorBytes + at]);
+    const changed = canTear ? [...Array(sectorsPerPage).keys()].filter(isChanged) : [];
+    const firstLost = [...(pages[count - 1]?.time === time ? [0] : []), ...changed.slice(1)];
+    return firstLost.map((sector) => ({ count, sectors: 2 ** sector - 1 }));
+  });
 
 /** Chooses the sectors that reach the disk, for the unsynced versions of a file's pages in the order of their writes. */
 export function someSectors<Page extends WrittenPage>(
@@ -52,8 +67,11 @@ export function someSectors<Page extends WrittenPage>(
   const keep = (whole: readonly Page[]): void => {
     for (const page of whole) kept.set(page, allSectors);
   };
-  const keepSomePrefix = (versions: readonly Page[], tornSectors: number): void => {
-    const count = random.below(versions.length + 1);
+  const keepSomePrefix = (
+    versions: readonly Page[],
+    tornSectors: number,
+    count = random.below(versions.length + 1),
+  ): void => {
     const torn = versions[count];
     keep(versions.slice(0, count));
     if (torn !== undefined && tornSectors !== 0) kept.set(torn, tornSectors);
@@ -68,6 +86,12 @@ export function someSectors<Page extends WrittenPage>(
     case "tail":
       keepSomePrefix(pages, random.below(2) === 0 ? 0 : 2 ** random.below(sectorsPerPage) - 1);
       return kept;
+    case "torn": {
+      const tears = tearsOf(pages);
+      const { count = 0, sectors = 0 } = tears[random.below(Math.max(1, tears.length))] ?? {};
+      keepSomePrefix(pages, sectors, count);
+      return kept;
+    }
     case "pages":
       for (const versions of Map.groupBy(pages, ({ start }) => start).values()) {
         // A page with many versions would otherwise almost never keep its oldest or its newest.

@@ -14,16 +14,17 @@ export const fileSystemKinds = ["posix", "ext4"] as const;
 export type FileSystemKind = (typeof fileSystemKinds)[number];
 
 /**
- * What a power loss takes of the unsynced changes. Only the last two kinds use random numbers.
+ * What a power loss takes of the unsynced changes. Only the last three kinds use random numbers.
  *
  * - "all": everything.
  * - "data": all writes. The changes of names, and the sizes that a call has set, stay.
  * - "allButLast": the same, but the last write of each file stays. It shows a missing sync before a commit record.
  * - "tail": the changes of names after a random point, and the writes of each file after another.
  * - "pages": the changes of names after a random point, and any pages or sectors.
+ * - "torn": the writes of each file from the middle of one on, where the file system allows that. Only a plan chooses it.
  */
 export const lossKinds = ["all", "data", "allButLast", "tail", "pages"] as const;
-export type LossKind = (typeof lossKinds)[number];
+export type LossKind = (typeof lossKinds)[number] | "torn";
 
 /** In the order in which plans list them. */
 export const hazardNames = [

@@ -267,6 +267,8 @@ export const planShape = objectOf(
             callMs: number,
             withoutFailover: oneOfTexts(["nonVoters", "detours"]),
             withoutDeletes: name,
+            keepsUtf8: trueOrFalse,
+            withoutUtf8: name,
             itemBytesMax: wholeNumber({ min: 0, max: Number.MAX_SAFE_INTEGER }),
             refusedValue: name,
             writesAtEachNode: trueOrFalse,

@@ -204,6 +204,10 @@ export interface Baseline {
   readonly withoutFailover?: "nonVoters" | "detours";
   /** Why the file's `remove` is not fit for a load, as a phrase for reports. */
   readonly withoutDeletes?: string;
+  /** Reads have returned values with letters of several bytes. Only then does a search write such values. */
+  readonly keepsUtf8?: true;
+  /** What has happened to such a value instead, as a phrase for reports. */
+  readonly withoutUtf8?: string;
   /** The store has not kept a larger item of a list. 0: it gets only short ones. */
   readonly itemBytesMax?: number;
   /** The errors with which the nodes have refused the largest value of a search, although they took short ones. */

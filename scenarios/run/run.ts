@@ -22,6 +22,7 @@ import type { Untested } from "../verdict/untested.ts";
 import { takesWrite } from "./audited.ts";
 import { assertBalance, partsLeftOut } from "./balance.ts";
 import { type CheckpointWorld, problemAtCheckpoint } from "./checkpoint.ts";
+import type { Results } from "./checks/conclusion.ts";
 import { isAllowedExit } from "./checks/crashes.ts";
 import type { Offers, RunEnd } from "./checks/row.ts";
 import { RunChecks } from "./checks/run-checks.ts";
@@ -110,6 +111,8 @@ export class Run {
   /** Set if a checkpoint has failed. */
   #droppedRounds: Untested | undefined;
   #faultChecks: readonly CheckResult[] = [];
+  /** Set if the checks of the nodes have ended before the run. */
+  #ofNodes: Results | undefined;
 
   constructor(plan: Plan, server: Server, world: RunWorld) {
     this.plan = plan;
@@ -168,6 +171,10 @@ export class Run {
   }
 
   ended(member: string, given: End): void {
+    if (this.hasEndedChecks) {
+      this.ends.ended(member, given);
+      return;
+    }
     const atMs = this.#world.nowMs();
     const isStranded = given.reason === "prematureJoin" && this.#machines?.operator?.repeatJoin(member) !== true;
     const end: End = isStranded ? { ...given, reason: "crash" } : this.#supervise(member, given);
@@ -224,7 +231,23 @@ export class Run {
     yield* this.#unlessFailed(isHealthy ? inspect?.(this.#checks.afterPlan(this.#end)) : undefined);
     if (this.#interruption.isAborted && !wasInterrupted) this.outcome = { ...outcome, interrupted: true };
     const mayStudy = isHealthy && !this.ends.hasCrashes;
-    yield* this.#unlessFailed(mayStudy ? this.#machines && this.#server.study?.(plan, this.#machines) : undefined);
+    yield* this.#unlessFailed(
+      mayStudy ? this.#machines && this.#server.study?.(plan, this.#machines, this.#endChecks) : undefined,
+    );
+  }
+
+  /** Whether the nodes may now fail without a consequence for the verdict. */
+  get hasEndedChecks(): boolean {
+    return this.#ofNodes !== undefined;
+  }
+
+  readonly #endChecks = (): void => {
+    this.#ofNodes = this.#resultsOfNodes();
+  };
+
+  #resultsOfNodes(): Results {
+    this.#world.logs?.close();
+    return this.#checks.results(this.#end);
   }
 
   /** Runs a plan on the nodes as they are, without a history. Repetitions count from 1. */
@@ -248,8 +271,7 @@ export class Run {
     const { history } = this.recorder;
     const situations = situationsOf(history, found.installedSnapshots);
     const { logs } = this.#world;
-    logs?.close();
-    const ofNodes = this.#checks.results(this.#end);
+    const ofNodes = this.#ofNodes ?? this.#resultsOfNodes();
     const all = [
       ...(this.#server.ownCheck?.checks(history) ?? []),
       ...found.ofHistory.filter(this.#checks.isWanted),

@@ -68,8 +68,8 @@ export interface Server {
   besideLoad?(makeFault: MakeFault, repetition: number): BesideLoad | undefined;
   /** Returns the violation of that check with its remedies, if the user can raise a limit or exclude the check. */
   advised?(check: string, violation: Violation, history: readonly HistoryEvent[]): Violation;
-  /** Lets the description learn about its nodes after a run in which none has failed. It may pause and kill them. */
-  study?(plan: Plan, machines: Machines): Work;
+  /** Lets the description learn about its nodes after a run in which none has failed. It may pause and kill them. After `endChecks`, they may also fail. */
+  study?(plan: Plan, machines: Machines, endChecks: () => void): Work;
   /** What it has learned in this run. */
   readonly baseline?: Baseline | undefined;
 }

@@ -4,6 +4,7 @@
  */
 
 import type { FaultEvent, HistoryEvent } from "../history/history.ts";
+import { isClockJump } from "../plan/faults/clock.ts";
 import { breaksNothing, countedKindOf, separatesNone } from "../plan/faults/counted-faults.ts";
 import { type Fault, faultTable, isRepair, type PlannedFault } from "../plan/faults/faults.ts";
 import { ActiveFaults } from "./fault-periods.ts";
@@ -86,7 +87,7 @@ function whyHarmless(
     planned.fault.fault === fault.fault &&
     !breaksNothing(planned.fault) &&
     (members.length === 0 || members.some((node) => event.members.includes(node)));
-  const isReset = fault.fault !== "clockJump" && earlier.some(isEnded);
+  const isReset = !isClockJump(fault.fault) && earlier.some(isEnded);
   return isReset ? undefined : "its amount is 0; give another amount";
 }
 

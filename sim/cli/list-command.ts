@@ -128,7 +128,7 @@ export function serversOf(name: FaultName): { readonly simulated: string[]; read
   const listOf = (faultline: boolean, etcd: boolean, stores: boolean): string[] =>
     Object.entries({ faultline, etcd, stores }).flatMap(([server, has]) => (has ? server : []));
   // A drill moves the clock of a store with libfaketime.
-  const isDrilledOnStores = drilled === "any" || drilled === "store" || name === "clockJump";
+  const isDrilledOnStores = drilled === "any" || drilled === "store" || faultTable[name].needs === "clockJump";
   return {
     simulated: listOf(!whyUnsimulated(name), onGuests, ofStores && (onGuests || drilled === "store")),
     drilled: listOf(["any", "own"].includes(drilled), ["any", "etcd"].includes(drilled), ofStores && isDrilledOnStores),

@@ -7,6 +7,7 @@ import { ruleOf } from "../../scenarios/disk/call-faults.ts";
 import type { Fault, FaultOf, Interrupt, LinkParameters } from "../../scenarios/plan/faults/faults.ts";
 import { isMessageFault } from "../../scenarios/plan/faults/faults.ts";
 import { type CriticalMoment, isDiskMoment } from "../../scenarios/plan/faults/moments.ts";
+import type { LossKind } from "../../scenarios/plan/hazards.ts";
 import type { DataFiles } from "../../scenarios/run/faults/disk-damage.ts";
 import { etcdShutdownMsPerPeer, type FaultResult, skipped } from "../../scenarios/run/faults/fault-effect.ts";
 import { type Candidates, leaderAmong } from "../../scenarios/run/faults/fault-targets.ts";
@@ -114,8 +115,8 @@ export class GuestMachines implements Machines {
   pause = (name: string): boolean => this.#node(name).pause();
   resume = (name: string): boolean => this.#node(name).resume();
 
-  *losePower(names: readonly string[]): Work<readonly string[]> {
-    return names.map((name) => this.#node(name).kill({ powerLoss: true }) ?? "");
+  *losePower(names: readonly string[], kind?: LossKind): Work<readonly string[]> {
+    return names.map((name) => this.#node(name).kill({ powerLoss: true, kind }) ?? "");
   }
 
   kill(names: readonly string[]): Work {
@@ -198,7 +199,12 @@ export class GuestMachines implements Machines {
     });
   }
 
-  jumpClock = (name: string, byMs: number): void => this.#node(name).machine.clock.jump(byMs);
+  jumpClock(name: string, byMs: number): void {
+    const { clock, meter } = this.#node(name).machine;
+    if (byMs > 0) meter?.noteSkip(byMs);
+    clock.jump(byMs);
+  }
+
   driftClock = (name: string, ppm: number): void => this.#node(name).machine.clock.setDrift(ppm);
 
   restorePace(name: string): void {

@@ -5,6 +5,7 @@
 import { describeLoss, type LossRandom, type PowerLoss } from "../../scenarios/disk/power-loss.ts";
 import { type Goroutine, goroutinesIn } from "../../scenarios/history/logs/go-stacks.ts";
 import type { Belief } from "../../scenarios/history/trace.ts";
+import type { LossKind } from "../../scenarios/plan/hazards.ts";
 import type { PlannedMember } from "../../scenarios/plan/plan.ts";
 import type { Activity } from "../../scenarios/run/audited.ts";
 import type { Circumstances } from "../../scenarios/run/excuses/evidence.ts";
@@ -217,7 +218,7 @@ export abstract class GuestNode {
   }
 
   /** @returns what a power loss has destroyed */
-  kill({ powerLoss }: { readonly powerLoss: boolean }): string | undefined {
+  kill({ powerLoss, kind }: { readonly powerLoss: boolean; readonly kind?: LossKind | undefined }): string | undefined {
     if (this.process !== undefined) {
       this.process.kill(powerLoss);
       this.#ended(killedBy(powerLoss ? "powerLoss" : "SIGKILL"));
@@ -226,15 +227,15 @@ export abstract class GuestNode {
     this.#hasBooted = false;
     this.stage.network.setPower(this.machine.ip, false);
     const random = this.#laterRandom.fork(`power/${this.name}/${++this.#powerLosses}`);
-    return this.describePowerLoss(random);
+    return this.describePowerLoss(random, kind);
   }
 
-  protected describePowerLoss(random: Stage["random"]): string {
-    return describeLoss(this.losePower(random));
+  protected describePowerLoss(random: Stage["random"], kind?: LossKind): string {
+    return describeLoss(this.losePower(random, kind));
   }
 
-  protected losePower(random: LossRandom): PowerLoss {
-    return this.machine.disk.tree.losePower(random);
+  protected losePower(random: LossRandom, kind?: LossKind): PowerLoss {
+    return this.machine.disk.tree.losePower(random, kind);
   }
 
   /** Sends SIGTERM to a node that is not down. Returns undefined if it had to be killed after that time. */

@@ -60,7 +60,7 @@ async function tryPlan(
         machine: { network, capabilities, needs },
         onEnd(end) {
           cluster.onEnd?.(end);
-          if (!isOpen || end.expected) return;
+          if (!isOpen || end.expected || cluster.mayEnd?.()) return;
           const log = lastLogLines(cluster.logFileOf(end.name));
           ending.abort(
             `${given.name}: ${end.name} ended by itself without any fault (${end.how}); correct start${log}`,

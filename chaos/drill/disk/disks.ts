@@ -3,8 +3,10 @@
  * program a file system of the drill. `plain-disks.ts` uses ordinary directories, and relies on the fault points of
  * Faultline's own member.
  */
+
 import type { Random } from "../../../core/index.ts";
 import type { DiskUse } from "../../../scenarios/disk/disk-use.ts";
+import type { LossKind } from "../../../scenarios/plan/hazards.ts";
 import type { Pause } from "../../../scenarios/run/process-exit.ts";
 
 export interface Disks {
@@ -26,7 +28,7 @@ export interface Disks {
   /** No sync of the member returns until its power is lost. */
   holdSyncs(name: string): Promise<void>;
   /** Removes what no sync has covered. The member must be down. Returns the loss, as a phrase. */
-  losePower(name: string, random: Random): Promise<string>;
+  losePower(name: string, random: Random, kind?: LossKind): Promise<string>;
   /** Lets the drill work on the member's files, unaffected by faults. */
   access<Result>(name: string, work: () => Promise<Result>): Promise<Result>;
   /** Notes that the drill has replaced the member's files, and that they count as synced. */

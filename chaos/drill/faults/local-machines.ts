@@ -54,7 +54,7 @@ export function localMachines(
     isMember: cluster.isMember,
 
     kill: (killed) => workOf(() => Promise.all(killed.map((name) => processes.kill(name))).then(() => undefined)),
-    losePower: (hit) => workOf(() => processes.losePower(hit)),
+    losePower: (hit, kind) => workOf(() => processes.losePower(hit, kind)),
     shutDown: (name, withinMs) => workOf(() => processes.shutDown(name, withinMs)),
     *start(down, how) {
       const start = (name: string) => guard?.start(name) ?? processes.startMember(name).then(() => []);

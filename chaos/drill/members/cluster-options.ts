@@ -26,6 +26,8 @@ export interface ClusterOptions {
   readonly directory?: string | undefined;
   readonly onStart?: (name: string) => void;
   readonly onEnd?: (end: ProcessEnd) => void;
+  /** Whether a member may now end by itself. */
+  readonly mayEnd?: () => boolean;
   /** Called at each start of a member, for each setting or flag that it does not get as planned. */
   readonly onSetting?: (note: SettingNote) => void;
   readonly signal: AbortSignal;

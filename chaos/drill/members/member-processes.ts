@@ -10,7 +10,7 @@ import { setTimeout as pause } from "node:timers/promises";
 import { assert, type Random } from "../../../core/index.ts";
 import { messageOf } from "../../../core/text.ts";
 import type { BudgetTerms } from "../../../scenarios/plan/budget-limits.ts";
-import type { FileSystemKind } from "../../../scenarios/plan/hazards.ts";
+import type { FileSystemKind, LossKind } from "../../../scenarios/plan/hazards.ts";
 import type { PlannedMember } from "../../../scenarios/plan/plan.ts";
 import type { NodeEvent } from "../../../scenarios/run/events.ts";
 import type { DataFiles } from "../../../scenarios/run/faults/disk-damage.ts";
@@ -432,13 +432,13 @@ export class MemberProcesses extends LocalMembers {
    *
    * @returns the loss of each member, as a phrase
    */
-  losePower(names: readonly string[]): Promise<readonly string[]> {
+  losePower(names: readonly string[], kind?: LossKind): Promise<readonly string[]> {
     return this.#inTurn(names, async () => {
       const random = this.nextRandom();
       await Promise.all(names.map((name) => this.disks.holdSyncs(name)));
       await pause(random.below(lastSyncMsMax + 1));
       await Promise.all(names.map((name) => this.#kill(name)));
-      return Promise.all(names.map((name) => this.disks.losePower(name, random.fork(name))));
+      return Promise.all(names.map((name) => this.disks.losePower(name, random.fork(name), kind)));
     });
   }
 

@@ -99,6 +99,7 @@ export async function runDrill(options: DrillOptions): Promise<RunResult> {
       machine: { network, capabilities, needs: needsOf(options) },
       onStart: (name) => world?.noteStart(name),
       onEnd: (end) => world?.noteEnd(end),
+      mayEnd: () => world?.run.hasEndedChecks === true,
       onSetting: (note) => settings.set(JSON.stringify(note), note),
     })
     .catch((error: unknown) => {
@@ -259,6 +260,7 @@ class DrillWorld {
       result.wasIgnored === true && fault.fault !== "pause" && result.members.includes(name);
     const isExcused = end.reason !== "killed" && run.log.outcomes.some(hasSurvived);
     run.ended(name, isExcused ? { ...end, reason: "ownFailure" } : (this.#guard?.excused(name, end) ?? end));
+    if (run.hasEndedChecks) return;
     this.#roles?.note(name, "down");
     const voters = cluster.names.filter((_name, member) => cluster.servesClients(member));
     const crashed = voters.filter((voter) => run.staysDown(voter));

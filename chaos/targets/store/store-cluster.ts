@@ -93,6 +93,8 @@ export class StoreCluster extends Cluster {
       file,
       withoutFailover: _failover,
       withoutDeletes: _deletes,
+      keepsUtf8: _utf8,
+      withoutUtf8: _ascii,
       itemBytesMax: _items,
       refusedValue: _value,
       writesAtEachNode: _nodes,

@@ -4,12 +4,25 @@
 import { driftPpm, signedMs } from "./fault-fields.ts";
 import { percentText, row, target } from "./row.ts";
 
+const jumpText = (members: string, byMs: number | undefined): string =>
+  `the clock of ${members} jumps${byMs ? ` ${byMs < 0 ? "back" : "ahead"} by ${Math.abs(byMs)} ms` : ""}`;
+
 export const clockFaults = {
   clockJump: row({
     meaning: "A node's clock jumps ahead or back.",
     fields: { target, byMs: signedMs },
-    phrase: ({ members, byMs }) =>
-      `the clock of ${members} jumps${byMs ? ` ${byMs < 0 ? "back" : "ahead"} by ${Math.abs(byMs)} ms` : ""}`,
+    phrase: ({ members, byMs }) => jumpText(members, byMs),
+    isNeutral: ({ byMs }) => byMs === 0,
+    needs: "clockJump",
+    traits: { kind: "clockAhead", stores: true, effect: "made", blame: "none", isDelay: false, starts: false },
+    harm: { node: "none", disk: "none", clock: true, mayStallLeader: true },
+    variant: { kind: "clockBack", when: ({ byMs = 0 }) => byMs < 0 },
+  }),
+  /** The healing sets the clock right, which is a jump in the other direction. So it needs both kinds. */
+  wrongClock: row({
+    meaning: "A node's clock jumps ahead or back, and the healing sets it right.",
+    fields: { target, byMs: signedMs },
+    phrase: ({ members, byMs }) => `${jumpText(members, byMs)}, until the healing`,
     isNeutral: ({ byMs }) => byMs === 0,
     needs: "clockJump",
     traits: { kind: "clockAhead", stores: true, effect: "made", blame: "none", isDelay: false, starts: false },
@@ -28,3 +41,6 @@ export const clockFaults = {
     harm: { node: "none", disk: "none", clock: true, mayStallLeader: true },
   }),
 };
+
+/** @param name of a fault */
+export const isClockJump = (name: string): boolean => name === "clockJump" || name === "wrongClock";

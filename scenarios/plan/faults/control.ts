@@ -1,12 +1,13 @@
 /*
  * The steps that control other faults: one begins a fault at a critical moment, and two end all faults.
  */
-import { oneOfTexts, wholeNumber } from "../../shape.ts";
+import { oneOfTexts, trueOrFalse, wholeNumber } from "../../shape.ts";
 import { interruptKinds, milliseconds, naming, several } from "./fault-fields.ts";
 import { abilitiesAt, momentNames } from "./moments.ts";
 import { member, row } from "./row.ts";
 
-const moment = oneOfTexts(momentNames);
+/** Random faults of etcd's members lack `syncStarted`, because each of their files has such a moment. */
+const moment = Object.assign(oneOfTexts(momentNames), { choices: momentNames.filter((it) => it !== "syncStarted") });
 const interruptKind = oneOfTexts(interruptKinds);
 
 export const controlFaults = {
@@ -29,6 +30,8 @@ export const controlFaults = {
        */
       forMs: milliseconds,
     },
+    /** As for the fault `kill`. */
+    optional: { tears: trueOrFalse },
     phrase: ({ members, detail }) =>
       members === "" ? `a fault ${detail}` : `${members} triggers a fault as ${detail}`,
     needs: "processes",

@@ -24,7 +24,7 @@ export function countedKindOf(fault: Fault): CountedKind | undefined {
 export function kindsMadeBy(fault: Fault): CountedKind[] {
   const { variant } = faultTable[fault.fault];
   const kinds = kindsOfFault(fault.fault);
-  if (fault.fault === "failFile" && fault.call === "any") return kinds;
+  if (fault.fault === "wrongClock" || (fault.fault === "failFile" && fault.call === "any")) return kinds;
   return variant?.when(fault) ? [variant.kind] : kinds.slice(0, 1);
 }
 

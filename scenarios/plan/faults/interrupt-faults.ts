@@ -10,13 +10,16 @@ const syncDelayMsMax = 500;
 
 /** @param target the name of the member */
 export function faultsOfInterrupt(
-  { by, forMs }: Pick<Interrupt, "by" | "forMs">,
+  { by, forMs, tears }: Pick<Interrupt, "by" | "forMs" | "tears">,
   target: string,
 ): { readonly fault: Fault; readonly repair?: Fault } {
   switch (by) {
     case "kill":
     case "powerLoss":
-      return { fault: { fault: "kill", target, powerLoss: by === "powerLoss" }, repair: { fault: "restart", target } };
+      return {
+        fault: { fault: "kill", target, powerLoss: by === "powerLoss", ...(tears && { tears }) },
+        repair: { fault: "restart", target },
+      };
     case "powerLossOfAll":
       return { fault: { fault: "killAll", powerLoss: true }, repair: { fault: "restart", target: "all" } };
     case "terminate":

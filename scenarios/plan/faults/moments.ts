@@ -33,6 +33,7 @@ const diskMoments = {
   renamed: "has renamed a file",
   fileRemoved: "has removed a file",
   directorySyncStarted: "starts a sync of a directory",
+  syncStarted: "starts a sync of a file",
   synced: "has synced a file",
   snapshotWriteStarted: "is about to write to a snapshot",
   snapshotSyncStarted: "starts a sync of a snapshot",

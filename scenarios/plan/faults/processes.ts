@@ -9,10 +9,11 @@ const failpointAction = oneOfTexts(["panic", "sleep"]);
 const stalledPlaces = oneOfTexts(["waiting"]);
 
 export const processFaults = {
-  /** SIGKILL. With powerLoss, unsynced data may be lost, torn or replaced by zeros. */
+  /** SIGKILL. With powerLoss, unsynced data may be lost, torn or replaced by zeros. With `tears`, it is torn if possible. */
   kill: row({
     meaning: "A node is killed (SIGKILL). In a power loss, it can also lose the data that it has not synced.",
     fields: { target, powerLoss: trueOrFalse },
+    optional: { tears: trueOrFalse },
     phrase: ({ members, powerLoss }) => `${members} ${powerLoss ? "loses power" : "is killed"}`,
     needs: "processes",
     alsoNeeds: ({ powerLoss }) => (powerLoss ? ["powerLoss"] : []),

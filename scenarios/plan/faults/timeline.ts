@@ -39,6 +39,7 @@ function methodsAt(atMs: number) {
     rollBackDisk: (label: string) => planned({ fault: "rollBackDisk", label }),
     wipeDisk: (target: FaultTarget) => planned({ fault: "wipeDisk", target }),
     clockJump: (target: FaultTarget, byMs: number) => planned({ fault: "clockJump", target, byMs }),
+    wrongClock: (target: FaultTarget, byMs: number) => planned({ fault: "wrongClock", target, byMs }),
     clockDrift: (target: FaultTarget, ppm: number) => planned({ fault: "clockDrift", target, ppm }),
     slowDisk: (target: FaultTarget, byMs: number) => planned({ fault: "slowDisk", target, byMs }),
     fillDisk: (target: FaultTarget) => planned({ fault: "fillDisk", target }),

@@ -65,6 +65,7 @@ export class Faults {
       interrupts,
       elections,
       ...members,
+      wrongClocksMs: new Map(),
       isCut: false,
       turns: new Turns(),
       endedPhases: 0,

@@ -41,6 +41,7 @@ export const diskTraps: { readonly [Moment in DiskMoment]: Omit<Trap, "id" | "co
   renamed: { when: "after", calls: ["rename"], file: "any" },
   fileRemoved: { when: "after", calls: ["remove"], file: "any" },
   directorySyncStarted: { when: "before", calls: ["directorySync"], file: "any" },
+  syncStarted: { when: "before", calls: ["sync"], file: "any" },
   synced: { when: "after", calls: ["sync"], file: "any" },
   snapshotWriteStarted: { when: "before", calls: ["write"], file: "snapshot" },
   snapshotSyncStarted: { when: "before", calls: ["sync"], file: "snapshot" },

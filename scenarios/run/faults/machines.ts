@@ -5,6 +5,7 @@
 
 import type { Random } from "../../../core/index.ts";
 import type { Fault, FaultOf, Interrupt, LinkParameters, MessageFault } from "../../plan/faults/faults.ts";
+import type { LossKind } from "../../plan/hazards.ts";
 import type { End } from "../process-ends.ts";
 import type { OnMissedLimit } from "../run-on.ts";
 import type { MemberChange } from "../session/operator.ts";
@@ -45,8 +46,8 @@ export interface Machines extends Roster {
   kill(names: readonly string[]): Work;
   /** Whether a power loss still finds the unsynced data of a process that has ended. */
   readonly keepsUnsyncedData: boolean;
-  /** Kills those that run. Returns the loss of each as a phrase, or none if the losses come later. */
-  losePower(names: readonly string[]): Work<readonly string[]>;
+  /** Kills those that run. Returns the loss of each as a phrase, or none if the losses come later. A world may ignore `kind`. */
+  losePower(names: readonly string[], kind?: LossKind): Work<readonly string[]>;
   /**
    * Sends SIGTERM to a member that is not down. Returns undefined if it had to be killed after that time.
    *

@@ -19,6 +19,7 @@ const examples: Partial<Examples> & Pick<Examples, WithMoreThanTarget> = {
   restoreDisk: ["old"],
   rollBackDisk: ["old"],
   clockJump: ["n1", 5_000],
+  wrongClock: ["n1", 3_600_000],
   clockDrift: ["n1", 10_000],
   slowDisk: ["n1", 200],
   failSync: ["n1", { persistent: false }],

@@ -162,7 +162,11 @@ const rows: { readonly [Kind in KindOf<FaultName>]: RowOf<Kind> } = {
     named: "a cluster survives only some damage",
     searched: "one member must stay intact, and a compaction can hide it; scenarios and store files plan it",
   },
-  clockAhead: { promise: "clockJump", named: clockJumps("clockAhead", 1), searched: { clockJump: swarm.clockJumps } },
+  clockAhead: {
+    promise: "clockJump",
+    named: clockJumps("clockAhead", 1),
+    searched: { clockJump: swarm.clockJumps, wrongClock: "only the rounds of stores plan it" },
+  },
   clockBack: { promise: "clockJump", named: clockJumps("clockBack", -1), searched: {} },
   clockDrift: { promise: "clockJump", named: [swarm.clockDrifts], searched: { clockDrift: swarm.clockDrifts } },
   membership: { named: "each change depends on the earlier ones", searched: "see changing-members, leaving-members" },

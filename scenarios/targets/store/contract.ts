@@ -29,7 +29,7 @@ import type { Store, StoreFault } from "./store.ts";
 export type Contract = Pick<Store, "except" | "limits">;
 
 /** Several checks judge these parts of a load. See data-limits.ts. */
-const dataNames = ["deletes", "large-items"];
+const dataNames = ["deletes", "large-items", "utf8"];
 const storeChecks = checkTable.filter((row) => row !== commandsRow);
 const checkNames = [...storeChecks.flatMap(({ name, parts = {} }) => [name, ...Object.keys(parts)]), ...dataNames];
 

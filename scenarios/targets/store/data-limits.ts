@@ -3,7 +3,7 @@
  */
 import type { Random } from "../../../core/index.ts";
 import type { Untested } from "../../verdict/untested.ts";
-import { largeBytesMax, largeName } from "../../workloads/large-values.ts";
+import { largeBytesMax, largeName, wideBytesMax, wideName } from "../../workloads/large-values.ts";
 import type { Slot } from "../../workloads/workload.ts";
 import { excepts } from "./contract.ts";
 import type { StoreFacts } from "./facts.ts";
@@ -41,7 +41,7 @@ export const withPlainData = (store: StoreFacts): StoreFacts => ({
 });
 
 /** Lists what the trial has switched off as not tested. */
-export function dataGapsOf({ withoutDeletes, itemBytesMax }: StoreFacts): Untested[] {
+export function dataGapsOf({ withoutDeletes, withoutUtf8, itemBytesMax }: StoreFacts): Untested[] {
   const gap = (name: string, seen: string): Untested[] => {
     const reason = `in the baseline run, ${seen}`;
     return [{ kind: "check", name, reason, isLasting: true }];
@@ -49,6 +49,7 @@ export function dataGapsOf({ withoutDeletes, itemBytesMax }: StoreFacts): Untest
   const items = itemBytesMax === 0 ? "stay short" : `have at most ${itemBytesMax} bytes`;
   return [
     ...(withoutDeletes === undefined ? [] : gap("deletes", withoutDeletes)),
+    ...(withoutUtf8 === undefined ? [] : gap("utf8", `${withoutUtf8}, so all values are ASCII`)),
     ...(itemBytesMax === undefined ? [] : gap("large-items", `no read returned a large item whole, so items ${items}`)),
   ];
 }
@@ -65,19 +66,21 @@ const certainLists = 4;
 /**
  * Returns the function that places the large items of one plan. A file may keep a whole list in one value, so they
  * never make a list larger than `valueBytesMax`: an item for which the shared lists have no room gets a list of its own.
+ * So does each wide item, whose letters have several bytes.
  */
 export function largeItemsOf(
   store: StoreFacts,
   random: Random,
-): (callId: number, wantedBytes: number) => Slot["large"] {
+): (callId: number, wantedBytes: number | "wide") => Slot["large"] {
   const bytesMax = itemBytesMaxOf(store);
   const countsByMagnitude = new Map<number, number>();
   let roomBytes = Math.min(sharedBytesMax, (bytesMax - shortItemsBytes) / 2);
   return (callId, wantedBytes) => {
-    const bytes = Math.min(wantedBytes, bytesMax);
+    const isWide = wantedBytes === "wide";
+    const bytes = Math.min(isWide ? wideBytesMax : wantedBytes, bytesMax);
     if (bytes < largeBytesMin) return undefined;
-    const item = largeName("i", callId, bytes);
-    if (bytes <= roomBytes) {
+    const item = (isWide ? wideName : largeName)("i", callId, bytes);
+    if (!isWide && bytes <= roomBytes) {
       roomBytes -= bytes;
       return { item };
     }

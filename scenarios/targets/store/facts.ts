@@ -46,7 +46,16 @@ export const storePromises = [...workloads.flatMap(({ promises }) => promises), 
 export interface StoreFacts
   extends Omit<Store, "nodes" | "connect" | "core" | "operations" | "invariants" | (typeof storeFunctions)[number]>,
     Pick<Offer, "hasEdits">,
-    Pick<Baseline, "withoutFailover" | "withoutDeletes" | "itemBytesMax" | "refusedValue" | "writesAtEachNode"> {
+    Pick<
+      Baseline,
+      | "withoutFailover"
+      | "withoutDeletes"
+      | "keepsUtf8"
+      | "withoutUtf8"
+      | "itemBytesMax"
+      | "refusedValue"
+      | "writesAtEachNode"
+    > {
   /** Of all groups together. */
   readonly nodes: number;
   /** The group of each node. Absent: the file names none. */

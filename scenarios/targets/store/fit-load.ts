@@ -14,7 +14,7 @@ import {
   storeIn,
 } from "../../plan/plan.ts";
 import type { Pace } from "../../plan/profile.ts";
-import { someOf } from "../../random-values.ts";
+import { someOf, withProbability } from "../../random-values.ts";
 import { memberNames } from "../../search/generate/generate-plan.ts";
 import {
   type AnyStoreWorkload,
@@ -25,13 +25,13 @@ import {
   storeWorkloads,
   workloadsOf,
 } from "../../workloads/index.ts";
-import { largeBytesMax, largeName, sizeOfValue } from "../../workloads/large-values.ts";
+import { largeBytesMax, largeName, sizeOfValue, wideBytesMax, wideName } from "../../workloads/large-values.ts";
 import { readOf, registers } from "../../workloads/registers/registers.ts";
 import { merges } from "../../workloads/workload.ts";
-import { canDelete, largeItemsOf, valueBytesMaxOf } from "./data-limits.ts";
+import { canDelete, largeBytesMin, largeItemsOf, valueBytesMaxOf } from "./data-limits.ts";
 import type { StoreFacts } from "./facts.ts";
-import { callsPerSecond, compareAndSet, storeLoad } from "./search/store-load.ts";
-import { recoveryMsOf } from "./search/store-scenario.ts";
+import { callsPerSecond, compareAndSet, plainWriteOf, storeLoad } from "./search/store-load.ts";
+import { recoveryMsOf, storeFaults } from "./search/store-scenario.ts";
 
 type RandomOf = (seed: string) => Random;
 
@@ -51,7 +51,8 @@ export function loadOnStore(
   const problem = missingWorkloadOf(plan, store.has) ?? (misfit && `the plan does not fit the store file: ${misfit}`);
   if (problem !== undefined) return { problem };
   const clients = clientsOf(plan, store, randomOf, pace);
-  const replaced = storeRequestsOf({ ...plan, clients }, store, randomOf(`${plan.seed}/workloads`));
+  const isUtf8 = hasUtf8(plan, store, randomOf(`${plan.seed}/utf8`));
+  const replaced = storeRequestsOf({ ...plan, clients }, store, isUtf8, randomOf(`${plan.seed}/workloads`));
   const keyCalls = clients.flatMap(({ calls }) => calls).filter((call) => !replaced.has(call));
   const deleted = deletedKeysOf(keyCalls, plan, store, randomOf(`${plan.seed}/deletes`));
   const promised = [
@@ -65,13 +66,23 @@ export function loadOnStore(
       ...client,
       home: client.home % store.nodes,
       calls: client.calls.flatMap((call) =>
-        [replaced.get(call) ?? operationOn(call, plan, store, deleted)]
+        [replaced.get(call) ?? operationOn(call, plan, store, { deleted, isUtf8 })]
           .flat()
           .map((operation) => ({ ...call, operation })),
       ),
     })),
   };
 }
+
+/**
+ * Whether the values get letters of several bytes. Some runs lack them, because a server that damages them would
+ * show no other bug. A plan that has run in the simulator must repeat exactly.
+ */
+const hasUtf8 = (plan: Plan, store: StoreFacts, random: Random): boolean =>
+  store.keepsUtf8 === true &&
+  plan.scenario === storeFaults.name &&
+  storeIn(plan) === undefined &&
+  withProbability(random, 70);
 
 /** Returns writes that prove progress if they succeed. Each has a key of its own, which hides no loss. */
 export function progressWritesOf(store: StoreFacts, random: Random): (callId: number) => PlannedOperation {
@@ -92,7 +103,12 @@ const canWrite = (store: StoreFacts): boolean =>
 const callsPerStoreCall = 4;
 
 /** The calls of other workloads take the place of calls of keys, so every load and every topic of a search tests them. */
-function storeRequestsOf({ clients, checks }: Plan, store: StoreFacts, random: Random): Map<PlannedCall, StoreRequest> {
+function storeRequestsOf(
+  { clients, checks }: Plan,
+  store: StoreFacts,
+  isUtf8: boolean,
+  random: Random,
+): Map<PlannedCall, StoreRequest> {
   const isIdle = ({ onlyObserves }: AnyStoreWorkload): boolean => onlyObserves === true && canWrite(store);
   // Only observations during the run show that edits have an effect. They take the place of reads.
   const offered = storeWorkloads.filter((it) => isOffered(it, store) && (!isIdle(it) || store.hasEdits));
@@ -106,7 +122,8 @@ function storeRequestsOf({ clients, checks }: Plan, store: StoreFacts, random: R
     const { id, operation } = call;
     if (isOfStore(operation)) requests.set(call, storeWorkloadOf(operation).promised?.(operation, store) ?? operation);
     else if (!hasKeys || (!isFitted && id % callsPerStoreCall === 0)) {
-      const large = operation.op === "put" ? largeItemOf(id, sizeOfValue(operation.value)) : undefined;
+      const put = plainWriteOf(operation);
+      const large = put && largeItemOf(id, isUtf8 && id % 5 === 0 ? "wide" : sizeOfValue(put.value));
       const isRead = operation.op === "range";
       const fitting = planners.filter(({ onlyReads }) => isRead || !onlyReads);
       for (const { requestOf } of someOf(random, fitting, 1)) requests.set(call, requestOf({ id, isRead, large }));
@@ -175,7 +192,7 @@ function operationOn(
   { operation, id, atMs }: PlannedCall,
   plan: Plan,
   store: StoreFacts,
-  deleted: ReadonlySet<string>,
+  { deleted, isUtf8 }: { readonly deleted: ReadonlySet<string>; readonly isUtf8: boolean },
 ): PlannedOperation[] {
   const { has } = store;
   if (operation.op === "range") return has.includes("read") ? [readOf(operation.key, store)] : [];
@@ -185,7 +202,7 @@ function operationOn(
   if (write.op === "deleteRange" && isEarly && deleted.has(key)) return [write];
   const given = write.op === "put" ? write.value : `v${id}d`;
   // A plan that has run in the simulator must repeat exactly.
-  const value = storeIn(plan) === undefined ? valueOn(given, id, store) : given;
+  const value = storeIn(plan) === undefined ? valueOn(given, id, store, isUtf8) : given;
   if (operation.op === "txn" && has.includes("compareAndSet")) {
     const comparesValue = operation.compares[0]?.target === "value" && !deleted.has(key);
     return [compareAndSet(key, comparesValue ? "last-seen" : "absent", value)];
@@ -197,8 +214,10 @@ function operationOn(
 /** A plan holds the padded values up to this size, and names the larger ones. */
 const heldBytesMax = 16_000;
 
-function valueOn(value: string, callId: number, store: StoreFacts): string {
+function valueOn(value: string, callId: number, store: StoreFacts, isUtf8: boolean): string {
   const [bytes, bytesMax] = [sizeOfValue(value), valueBytesMaxOf(store)];
+  const size = Math.max(largeBytesMin, Math.min(bytes, bytesMax));
+  if (isUtf8 && size <= wideBytesMax && /^v\d+\.*$/.test(value)) return wideName("v", callId, size);
   const isNamed = bytes > bytesMax || (value.length > heldBytesMax && value.endsWith("."));
   return isNamed ? largeName("v", callId, Math.min(bytes, bytesMax, largeBytesMax)) : value;
 }

@@ -26,6 +26,7 @@ import { storeFaults } from "./search/store-scenario.ts";
 /** The other moments need etcd's log or files. */
 const moments: readonly CriticalMoment[] = [
   ...fileSteps,
+  "syncStarted",
   "snapshotWriteStarted",
   "snapshotSyncStarted",
   "snapshotChanged",

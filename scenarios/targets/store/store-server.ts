@@ -159,7 +159,7 @@ export class StoreServer implements Server {
     return undefined;
   }
 
-  *study(plan: Plan, machines: Machines): Work {
+  *study(plan: Plan, machines: Machines, endChecks: () => void): Work {
     if (!isTrial(plan)) return;
     if (yield* this.#writesAtEachNode()) this.baseline = { ...this.baseline, writesAtEachNode: true };
     const boundMs = progressMsOf(this.store);
@@ -173,6 +173,7 @@ export class StoreServer implements Server {
       store: this.store,
       nodes: this.#called,
       machines,
+      endChecks,
     });
     if (Object.keys(learned).length > 0) this.baseline = { ...this.baseline, ...learned };
     this.#ofStudy.push(...doubts);

@@ -7,6 +7,7 @@ import type { Violation } from "../../check/verdict.ts";
 import type { FaultEvent, HistoryEvent, Operation } from "../../history/history.ts";
 import { madeFaults } from "../../history/made-faults.ts";
 import { answerWrote, compareText } from "../../history/operations.ts";
+import { isClockJump } from "../../plan/faults/clock.ts";
 import { faultTable, isFaultName, traitsOfFault } from "../../plan/faults/faults.ts";
 import { diskReplacements, type FaultPeriod, faultPeriodsOf } from "../fault-periods.ts";
 import { operationsIn } from "./circumstances.ts";
@@ -166,7 +167,7 @@ export class FaultEvidence {
     const sinceMs = isExplained ? firstMs - lagMs : Math.min(roundMs, firstMs - lagMs);
     const isInRound = (ms: number): boolean => sinceMs <= ms && ms <= firstMs;
     const jumps = madeFaults(this.#history)
-      .filter(({ fault, atMs }) => fault === "clockJump" && isInRound(atMs))
+      .filter(({ fault, atMs }) => isClockJump(fault) && isInRound(atMs))
       .filter((jump, _, all) => jump === all.findLast((it) => `${it.members}` === `${jump.members}`));
     if (during.filter(isAbsence).some(isOwn)) return { jumps };
     const ended = this.#periods

@@ -9,6 +9,7 @@ import type { HistoryEvent } from "../../history/history.ts";
 import { returnText } from "../../history/operation-text.ts";
 import { unreported } from "../../history/operations.ts";
 import { lossChecks } from "../../plan/checks.ts";
+import { isClockJump } from "../../plan/faults/clock.ts";
 import { conditions } from "../../workloads/conditions/conditions.ts";
 import { storeWorkloads } from "../../workloads/index.ts";
 import { type FailedRun, StoreOnset, type WatchCircumstance } from "./circumstances.ts";
@@ -124,7 +125,7 @@ function findingsByTimes(run: CheckedRun): StoreFinding[] {
  */
 function faultsOfLoss({ history }: CheckedRun, { argument, calls }: Violation, loss: LossEvidence | undefined) {
   const writeAt = history.findIndex((it) => it.type === "return" && it.id === calls[0]);
-  const isJump = (it: HistoryEvent): boolean => it.type === "fault" && it.fault === "clockJump" && it.result === "done";
+  const isJump = (it: HistoryEvent): boolean => it.type === "fault" && isClockJump(it.fault) && it.result === "done";
   const isOfClock = argument !== undefined && loss?.crashes.length === 0 && history.slice(0, writeAt).some(isJump);
   return isOfClock ? ["after a clock jump"] : (loss?.faults ?? []);
 }

@@ -11,7 +11,7 @@ const open = (host: string, port: number) => new Promise<Client>((connected, ref
     if (socket.destroyed) reject(new Error("closed")); else socket.write(`${JSON.stringify(cmd)}\n`);
   });
   const socket = connect(port, host, () => connected({ socket, call }));
-  socket.on("error", (error) => reject(error)).on("close", () => reject(new Error("closed"))).on("data", (bytes) => {
+  socket.setEncoding("utf8").on("error", (error) => reject(error)).on("close", () => reject(new Error("closed"))).on("data", (bytes) => {
     text += bytes;
     if (!text.endsWith("\n")) return;
     const { out, error } = JSON.parse(text); text = "";

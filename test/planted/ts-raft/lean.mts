@@ -42,7 +42,7 @@ udp.on("message", (bytes) => raft.receive(JSON.parse(bytes.toString())));
 createServer((socket) => {
   let text = "";
   const answer = (value: object) => socket.write(`${JSON.stringify(value)}\n`);
-  socket.on("error", () => {}).on("data", (bytes) => {
+  socket.setEncoding("utf8").on("error", () => {}).on("data", (bytes) => {
     text += bytes;
     if (!text.endsWith("\n")) return;
     const cmd = JSON.parse(text); text = "";

@@ -140,7 +140,7 @@ forAll(
   [
     fc.constantFrom(...fileSystemKinds),
     fc.array(calls, { maxLength: 20, size: "max" }),
-    fc.constantFrom("state", "state", undefined, undefined, ...lossKinds),
+    fc.constantFrom("state", "state", undefined, undefined, "torn", ...lossKinds),
     fc.nat(),
   ],
   {

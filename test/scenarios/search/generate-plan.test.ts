@@ -114,6 +114,7 @@ describe("over some seeds mixed-everything", () => {
       "delayLink",
       "lagConnections",
       "lateFileCalls",
+      "wrongClock",
       "dropReply",
       "delayRequest",
       "failRead",

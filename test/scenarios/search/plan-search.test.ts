@@ -123,6 +123,7 @@ test("combined runs make every fault of the table, except those that are listed 
     "damageRecord",
     "flipValue",
     "damageDisk",
+    "wrongClock",
     "changeRelease",
     "enableDowngrade",
     "operation",

@@ -87,6 +87,7 @@ const rows: Rows = {
   rollBackDisk: undefined,
   wipeDisk: undefined,
   delayLink: undefined,
+  wrongClock: undefined,
   mendDisk: undefined,
   disarmAlarms: undefined,
   interrupt: undefined,

@@ -13,6 +13,13 @@ export const clockMakers: Makers<keyof typeof clockFaults> = {
       return `its wall clock jumps by ${byMs} ms`;
     }),
   ),
+  wrongClock: onMember((name, { byMs }, { machines, wrongClocksMs }) =>
+    computed(() => {
+      machines.jumpClock(name, byMs);
+      wrongClocksMs.set(name, (wrongClocksMs.get(name) ?? 0) + byMs);
+      return `its wall clock jumps by ${byMs} ms, until the healing`;
+    }),
+  ),
   clockDrift: onMember((name, { ppm }, { machines }) =>
     computed(() => {
       machines.driftClock(name, ppm);

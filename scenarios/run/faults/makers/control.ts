@@ -32,6 +32,9 @@ function* heal(members: readonly string[], run: Run): Work<FaultResult> {
   yield* machines.healLinks(members);
   if (members.length === machines.names.length) run.isCut = false;
   for (const name of machines.names) yield* machines.freeDisk(name);
+  for (const [name, byMs] of run.wrongClocksMs) machines.jumpClock(name, -byMs);
+  const clocks = run.wrongClocksMs.size > 0 ? "clocks set right; " : "";
+  run.wrongClocksMs.clear();
   const woken: string[] = [];
   for (const name of members) {
     yield* machines.repairDisk(name);
@@ -42,7 +45,7 @@ function* heal(members: readonly string[], run: Run): Work<FaultResult> {
   }
   const started = yield* startDown(members, machines, { isHealing: true });
   machines.operator?.disarm({ isHealing: true });
-  const detail = `links healed; ${resumed(woken, noneOf(members, machines)).detail}; ${started.detail}`;
+  const detail = `links healed; ${clocks}${resumed(woken, noneOf(members, machines)).detail}; ${started.detail}`;
   return { members, detail, ...(started.members.length > 0 && { started: started.members }) };
 }
 

@@ -37,6 +37,8 @@ export interface Run {
   readonly damaged: Set<string>;
   /** The members whose disks have had errors since their last repair. */
   readonly failing: Set<string>;
+  /** By member: how far the fault `wrongClock` has moved its clock since the last healing. */
+  readonly wrongClocksMs: Map<string, number>;
   /** A cut has been made since the network was healed. */
   isCut: boolean;
   /** Of membership changes and operations. */

@@ -63,7 +63,7 @@ export const processMakers: Makers<keyof typeof processFaults> = {
 function* kill(
   names: readonly string[],
   machines: Machines,
-  { powerLoss }: { readonly powerLoss: boolean },
+  { powerLoss, tears }: Pick<FaultOf<"kill">, "powerLoss" | "tears">,
   note: string,
 ): Work<FaultResult> {
   const losesData = (name: string): boolean => powerLoss && machines.keepsUnsyncedData && machines.isMember(name);
@@ -73,7 +73,7 @@ function* kill(
     yield* machines.kill(members);
     return yield* ifSilent({ members, detail: `SIGKILL${note}` }, machines);
   }
-  const losses = yield* machines.losePower(members);
+  const losses = yield* machines.losePower(members, tears ? "torn" : undefined);
   if (losses.length === 0) return { members, powerLoss, detail: "" };
   const detail = `power lost${note}: ${members.map((name, at) => `${name}: ${losses[at]}`).join("; ")}`;
   return yield* ifSilent({ members, powerLoss, losses, detail }, machines);

@@ -10,6 +10,7 @@ import { someOf } from "../../../random-values.ts";
 import { isCrash } from "../../../search/generate/outages.ts";
 import { anyMember } from "../../../search/generate/swarm.ts";
 import { gets } from "../../../search/generate/workload/register.ts";
+import { hourMs, wrongClocks } from "./optional-parts.ts";
 import type { Choice } from "./parts.ts";
 import { atEachNode, type Part, type Scene, type Stage, type Step, several } from "./scene.ts";
 import { largeWrites, newKeys, overwrites, writes } from "./store-load.ts";
@@ -18,7 +19,7 @@ type FaultAt = (moment: Moment) => PlannedFault;
 
 /** A few calls end within this time. */
 const stepMs = 200;
-/** The largest jump of a random round. It also changes a timestamp in whole seconds. */
+/** The largest jump that no healing undoes. It also changes a timestamp in whole seconds. */
 export const jumpMs = 3_000;
 
 /** The turns of one kind in a shared round. The faults of one turn begin together, and the turns follow each other. */
@@ -101,6 +102,7 @@ export function eachFault(stage: Stage): Choice[] {
     ...roundOf(turnsIn("node")),
     ...roundOf(turnsIn("links")),
     ...(allows(at(0).clockJump(victim, jumpMs).fault) ? [scripted(clockJumps)] : []),
+    ...(allows(at(0).wrongClock(victim, hourMs).fault) ? farClocks.map(scripted) : []),
     ...(allows(at(0).dropClient("all").fault) ? [scripted(leavingClients)] : []),
     ...roundOf(turnsIn("silence")),
     // Several checks leave out a cluster with a damaged node.
@@ -144,6 +146,18 @@ function clockJumps(scene: Scene): Step[] {
     ];
   });
 }
+
+/**
+ * One clock is behind, and then all are ahead. The healing sets them back behind the times that the nodes have stored. The
+ * victim starts only then, because some servers compare such a time only at their start.
+ */
+const farClocks: readonly Part["stepsOf"][] = [
+  (scene) => wrongClocks(scene, [scene.victim], -1, scene.fromMs),
+  (scene) => {
+    const { members, victim, fromMs, unitMs } = scene;
+    return [...wrongClocks(scene, members, 1, fromMs), at(fromMs + unitMs).kill(victim)];
+  },
+];
 
 /** Clients leave after their first send, and after later ones, because a handshake or a transaction needs several. */
 function leavingClients({ fromMs: firstMs, members, sources }: Scene): Step[] {

@@ -2,6 +2,7 @@
  * What a search adds for replicas that merge: wrong clocks, and the calls that show which write had seen which.
  */
 
+import { isClockJump } from "../../../plan/faults/clock.ts";
 import { isRepair, type PlannedFault } from "../../../plan/faults/faults.ts";
 import { at } from "../../../plan/faults/timeline.ts";
 import type { GenerationContext } from "../../../plan/scenario.ts";
@@ -19,7 +20,7 @@ export const hasReplicas = (store: Offer): boolean => merges(store) || store.has
 /**
  * Such replicas often order their writes by the wall clock. So in half of the runs one clock is wrong from some fault on.
  */
-export function wrongClock(stage: Stage, faults: readonly PlannedFault[]): PlannedFault[] {
+export function lastingJump(stage: Stage, faults: readonly PlannedFault[]): PlannedFault[] {
   const random = stage.random.fork("wrongClock");
   const byMs = oneOf(random, [-jumpMs, jumpMs]);
   return someOf(
@@ -45,7 +46,7 @@ export function handovers(context: GenerationContext, unitMs: number): Volley[] 
   const { members, safetyMs, faults = [] } = context;
   const random = context.random.fork("handovers");
   const harms = faults.filter(({ fault }) => !isRepair(fault));
-  const jumps = harms.filter(({ fault }) => fault.fault === "clockJump");
+  const jumps = harms.filter(({ fault }) => isClockJump(fault.fault));
   const moments = [...someOf(random, jumps, 2), ...someOf(random, harms, counts.faults)].slice(0, counts.faults);
   const stepMs = (): number => upTo(random, unitMs, Math.max(1, unitMs >> 4));
   return moments

@@ -4,9 +4,12 @@
  */
 import type { PlannedFault } from "../../../plan/faults/faults.ts";
 import { at } from "../../../plan/faults/timeline.ts";
-import { oneOf, upTo, withProbability } from "../../../random-values.ts";
-import { anyMomentMs, oneVictim, type Part, restartAt, type Scene, type Step, several } from "./scene.ts";
+import { between, oneOf, upTo, withProbability } from "../../../random-values.ts";
+import { anyMember } from "../../../search/generate/swarm.ts";
+import { anyMomentMs, atEachNode, oneVictim, type Part, restartAt, type Scene, type Step, several } from "./scene.ts";
 import { writes } from "./store-load.ts";
+
+export const hourMs = 3_600_000;
 
 /** By the name that `features` of a plan has. A store can have a part if it can have its example. */
 export const optionalParts = {
@@ -17,6 +20,7 @@ export const optionalParts = {
     example: at(0).lateFileCalls("n1", { byMs: 1 }),
   },
   silentConnection: { percent: 40, stepsOf: silentConnection, example: at(0).silenceConnections("n1") },
+  wrongClock: { percent: 6, stepsOf: anyWrongClock, example: at(0).wrongClock("n1", hourMs) },
 } as const satisfies { readonly [name: string]: Part & { readonly example: PlannedFault } };
 
 /**
@@ -42,4 +46,22 @@ function silentConnection(scene: Scene): Step[] {
   const { random, untilMs, unitMs } = scene;
   const ms = oneOf(random, [anyMomentMs(scene), untilMs + unitMs, untilMs + unitMs]);
   return [at(ms).silenceConnections(oneVictim(scene), { connection: random.below(840) })];
+}
+
+function anyWrongClock(scene: Scene): Step[] {
+  const { random, members, freeMs } = scene;
+  const targets = oneOf(random, [[oneVictim(scene)], [anyMember(scene)], ["leader"], members]);
+  return wrongClocks(scene, targets, oneOf(random, [1, -1]), oneOf(random, [freeMs, anyMomentMs(scene)]));
+}
+
+/**
+ * These clocks are wrong by hours for the rest of the round. Each node gets writes meanwhile, so that it stores or sends the
+ * wrong time. A run begins twelve hours after the start of its certificates.
+ */
+export function wrongClocks(scene: Scene, targets: readonly string[], sign: 1 | -1, ms: number): Step[] {
+  const byMs = sign * between(scene.random, { min: hourMs, max: 6 * hourMs });
+  return [
+    ...targets.map((target) => at(ms).wrongClock(target, byMs)),
+    ...atEachNode(scene, { fromMs: ms + 4, untilMs: ms + (scene.unitMs >> 1), calls: 2, sources: [writes(1)] }),
+  ];
 }

@@ -12,6 +12,7 @@ import { emptyLogs, migration, unanswered } from "./operation-parts.ts";
 import type { Choice } from "./parts.ts";
 import { stopsProcess } from "./repertoire.ts";
 import { type Stage, several, snapshotOperationsOf } from "./scene.ts";
+import { secondCrash } from "./second-crash.ts";
 
 interface Pattern extends Pick<Choice, "script"> {
   readonly name: string;
@@ -35,6 +36,7 @@ const hasFailover = ({ members, outages, knowsLeader }: Stage): boolean =>
   members.length >= 3 && knowsLeader && outages.some((by) => by !== "clogLinks");
 const hasSplitVotes = (stage: Stage): boolean =>
   hasFailover(stage) && stage.outages.some(stopsProcess) && stage.allows(at(0).slowLinks("all", { delayMs: 1 }).fault);
+const hasCrashes = ({ outages }: Stage): boolean => outages.includes("kill") || outages.includes("powerLoss");
 const hasPeers = ({ members, outages }: Stage): boolean => members.length > 1 && outages.length > 0;
 
 /**
@@ -50,6 +52,7 @@ const hasPeers = ({ members, outages }: Stage): boolean => members.length > 1 &&
  * - emptyLogs: a node with an empty log loses its last index or term.
  * - migration: a removed node still votes, or a sole voter commits nothing.
  * - unanswered: a transfer of the leadership never ends.
+ * - secondCrash: a recovery skips a torn record but leaves it in the log, so the next recovery drops all later ones.
  */
 const patterns: readonly Pattern[] = [
   { name: "rivals", percent: 6, units: [2, 2.8], fits: hasRivals, script: rivals },
@@ -62,6 +65,7 @@ const patterns: readonly Pattern[] = [
   { name: "emptyLogs", percent: 2, units: [0.3, 1.5], fits: hasSnapshots, script: emptyLogs },
   { name: "migration", percent: 6, units: [0.3, 1.5], fits: hasOperations, script: migration },
   { name: "unanswered", percent: 5, units: [0.6, 1.2], fits: hasOperations, script: unanswered },
+  { name: "secondCrash", percent: 3, units: [0, 0], fits: hasCrashes, script: secondCrash },
 ];
 
 /** Returns undefined for a round without a pattern. */

@@ -12,6 +12,7 @@ import { anyFault } from "./fault-parts.ts";
 import { type Choice, type PartName, partNames, parts } from "./parts.ts";
 import { anyPattern } from "./patterns.ts";
 import { away, failoverOutageMs, type Scene, type Stage, type Step, several } from "./scene.ts";
+import { secondCrash } from "./second-crash.ts";
 import type { Volley } from "./volleys.ts";
 
 /** The faults and calls of some rounds. */
@@ -95,7 +96,8 @@ export function restarts({ outages, members }: Stage): Choice[] {
     // The sync of any later write would also save this delete.
     ["missedDelete"],
   ];
-  return rounds.map((chosen) => ({ by, victim: "all", lengthMs: 1, parts: chosen }));
+  const all = { victim: "all", lengthMs: 1 };
+  return [{ ...all, by: undefined, script: secondCrash, parts: [] }, ...rounds.map((parts) => ({ ...all, by, parts }))];
 }
 
 /** Puts the rounds one after the other. The end of the run takes the place of the last checkpoint. */

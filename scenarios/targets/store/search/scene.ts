@@ -24,6 +24,8 @@ export interface Stage extends GenerationContext, Repertoire {
   readonly valueBytesMax: number;
   /** The store file has `isLeader`. */
   readonly knowsLeader: boolean;
+  /** It has `compareAndSet`. */
+  readonly canCompare: boolean;
 }
 
 /** One round. Its episode is the time of its outage. */

@@ -18,6 +18,12 @@ export function compareAndSet(key: string, expected: "absent" | "last-seen", val
   return { op: "txn", compares: [compare], success: [{ op: "put", key, value }], failure: [] };
 }
 
+/** Returns a put, or that of a compare-and-set which creates its key. */
+export function plainWriteOf(operation: PlannedOperation): Extract<PlannedOperation, { op: "put" }> | undefined {
+  const put = operation.op === "txn" && operation.compares[0]?.target === "version" ? operation.success[0] : operation;
+  return put?.op === "put" ? put : undefined;
+}
+
 /** Puts of the shared keys. */
 export const writes = (weight: number): OperationSource => ({
   name: "writes",
@@ -47,11 +53,26 @@ export const largeWrites = (weight: number, valueBytes: number): OperationSource
   }),
 });
 
-/** No later write hides the loss of such a key. */
+/** Puts of new keys, with values that span several sectors if the store takes them. */
+export const tornWrites = (weight: number, valueBytesMax: number): OperationSource => ({
+  name: "tornWrites",
+  weight,
+  begin:
+    () =>
+    ({ callId }) => ({ op: "put", key: `w${callId}`, value: `v${callId}`.padEnd(Math.min(valueBytesMax, 2_000), ".") }),
+});
+
+/**
+ * No later write hides the loss of such a key. Half of these writes are compare-and-sets, whose answer is false if they run
+ * twice. A store that cannot compare gets puts in their place.
+ */
 export const newKeys = (weight: number): OperationSource => ({
   name: "newKeys",
   weight,
-  begin: () => (call) => ({ op: "put", key: `w${call.callId}`, value: uniqueValue(call) }),
+  begin: () => (call) => {
+    const [key, value] = [`w${call.callId}`, uniqueValue(call)];
+    return call.callId % 2 === 0 ? { op: "put", key, value } : compareAndSet(key, "absent", value);
+  },
 });
 
 /** Writes one new key again and again. No other client hides the loss of the last write. */
@@ -92,7 +113,7 @@ export const ownUpdates = (weight: number): OperationSource => ({
 });
 
 /** Reads a key, and then replaces the value that it has read. */
-const updates = (weight: number): OperationSource => ({
+export const updates = (weight: number): OperationSource => ({
   name: "updates",
   weight,
   begin({ keys }) {

@@ -18,8 +18,17 @@ export const storms = ({ unitMs }: Stage): Choice[] => [
   { by: undefined, script: storm, victim: "leader", lengthMs: Math.min(40 * unitMs, longOutageMs), parts: [] },
 ];
 
-export function storm(scene: Scene): Step[] {
-  const { random, members, unitMs } = scene;
+interface Storm extends Scene {
+  /** A write at the leader. */
+  readonly write: Omit<Volley, "fromMs">;
+}
+
+export function storm(stage: Scene): Step[] {
+  const { random, members, unitMs, canCompare } = stage;
+  // Only a shared key shows a stale write, and a compare-and-set of a new key is the surest sign of a repeated one.
+  const creates = canCompare && withProbability(random.fork("creates"), 50);
+  const sources = creates ? [writes(1), newKeys(5)] : [writes(5), newKeys(1)];
+  const scene: Storm = { ...stage, write: { calls: 1, keys: 1, sources, firstAt: "leader" } };
   // Each storm lacks some moves, so that the others follow each other more often.
   const lacking = someOf(random, [...new Set(moveShares)].slice(1), random.below(4));
   const names = moveShares.filter((name) => !lacking.includes(name));
@@ -39,15 +48,13 @@ export function storm(scene: Scene): Step[] {
 /** A fault asks the nodes for their roles within this time. */
 const askMs = 8;
 
-/** Most writes share one key, so that a repeated or a stale one shows. */
-const write = { calls: 1, keys: 1, sources: [writes(5), newKeys(1)], firstAt: "leader" } as const;
 const read = { calls: 1, keys: 1, sources: [gets(1)] } as const;
 
-const writesAt = (ms: number, count: number, { random }: Scene): Volley[] =>
+const writesAt = (ms: number, count: number, { random, write }: Storm): Volley[] =>
   several(count, () => ({ ...write, fromMs: ms + askMs + random.below(8) }));
 
 /** A leader that is cut off keeps these writes in its log. Some tails are longer than a batch. */
-const tail = ({ fromMs }: Move, scene: Scene): Volley[] =>
+const tail = ({ fromMs }: Move, scene: Storm): Volley[] =>
   writesAt(fromMs, oneOf(scene.random, [0, 1, 1, 2, 6]), scene);
 
 /** The first write that finds the new leader makes the state of the old one stale, which then gets a read. */
@@ -59,18 +66,18 @@ function staleRead({ fromMs, untilMs }: Move, { random, members }: Scene): Volle
   ];
 }
 
-const loads: { readonly [Name in MoveName]: (move: Move, scene: Scene) => Step[] } = {
+const loads: { readonly [Name in MoveName]: (move: Move, scene: Storm) => Step[] } = {
   leaderAway: (move, scene) => (withProbability(scene.random, 25) ? staleRead(move, scene) : tail(move, scene)),
   brokenElection: tail,
   shortTerm: ({ fromMs }, scene) => writesAt(fromMs, oneOf(scene.random, [1, 6, 10]), scene),
   rivals: () => [],
   lateAnswers: staleRead,
-  brokenAppend: ({ fromMs }, { random, sources }) => [
+  brokenAppend: ({ fromMs }, { random, sources, write }) => [
     ...several(oneOf(random, [1, 2]), () => ({ ...write, calls: 2, fromMs: fromMs + askMs + random.below(16) })),
     { ...write, sources: oneOf(random, [sources, [gets(1)]]), calls: 2, fromMs: fromMs + askMs },
   ],
   catchUp(move, scene) {
-    const { random, members } = scene;
+    const { random, members, write } = scene;
     const { fromMs, untilMs } = absenceOf(move);
     const calls = oneOf(random, [3, 4, 8]);
     return [

@@ -7,7 +7,7 @@ import type { PlannedClient, PlannedOperation } from "../../../plan/plan.ts";
 import type { GenerationContext } from "../../../plan/scenario.ts";
 import { positionOf } from "../../../search/generate/workload/mix.ts";
 import { keyNames, type OperationSource } from "../../../search/generate/workload/source.ts";
-import type { LoadShape } from "./store-load.ts";
+import { compareAndSet, type LoadShape, plainWriteOf } from "./store-load.ts";
 
 /** The calls of one client. */
 export interface Volley {
@@ -15,6 +15,8 @@ export interface Volley {
   /** The time of the last call; the others are spread evenly. Absent: each follows the answer to the last. */
   readonly untilMs?: number;
   readonly calls: number;
+  /** Each second call follows the answer to the last at once. */
+  readonly inPairs?: true;
   readonly sources: readonly OperationSource[];
   /** It uses only so many of the shared keys. Absent: all. */
   readonly keys?: number;
@@ -61,7 +63,8 @@ export function clientsOf(
       ...(firstAt && { firstAt }),
       ...(volley.followsClaim && { followsClaim: volley.followsClaim }),
       calls: Array.from({ length: calls }).flatMap((_, step) => {
-        const atMs = Math.max(0, fromMs + Math.floor((step * (untilMs - fromMs)) / Math.max(1, calls - 1)));
+        const turn = volley.inPairs ? step - (step % 2) : step;
+        const atMs = Math.max(0, fromMs + Math.floor((turn * (untilMs - fromMs)) / Math.max(1, calls - 1)));
         const operation = generators[positionOf(weights, random.below(total))]?.({ callId: ++lastId, random });
         return operation === undefined ? [] : { id: lastId, atMs, operation: padded(operation, valueBytes) };
       }),
@@ -69,5 +72,9 @@ export function clientsOf(
   });
 }
 
-const padded = (operation: PlannedOperation, valueBytes: number): PlannedOperation =>
-  operation.op === "put" ? { ...operation, value: operation.value.padEnd(valueBytes, ".") } : operation;
+function padded(operation: PlannedOperation, valueBytes: number): PlannedOperation {
+  const put = plainWriteOf(operation);
+  if (put === undefined) return operation;
+  const value = put.value.padEnd(valueBytes, ".");
+  return put === operation ? { ...put, value } : compareAndSet(put.key, "absent", value);
+}

@@ -1,6 +1,8 @@
 /*
  * Finds out at the end of the trial whether a store file is fit for large data and for deletes. A file may keep its items
  * in a narrow column, and its `remove` may serve only for cleaning up. A bug of the server looks the same, so both are doubts.
+ *
+ * It also finds out whether the file takes letters of several bytes. A server for ASCII may do anything with them.
  */
 
 import type { Baseline } from "../../../plan/plan.ts";
@@ -9,10 +11,11 @@ import { callMsOf } from "../../../run/session/final.ts";
 import { all, sleep, type Work } from "../../../run/work.ts";
 import { doubtOf, type Untested } from "../../../verdict/untested.ts";
 import { isOffered, storeWorkloads, type WorkloadMethod } from "../../../workloads/index.ts";
-import { largeName, namedValue, wholeValue } from "../../../workloads/large-values.ts";
-import type { Invocation } from "../../../workloads/workload.ts";
-import { survives } from "../contract.ts";
-import { canDelete, itemBytesMaxOf, largestValueBytesOf, usualItemBytes } from "../data-limits.ts";
+import { largeName, namedValue, wholeValue, wideBytesMax, wideName } from "../../../workloads/large-values.ts";
+import { registers } from "../../../workloads/registers/registers.ts";
+import type { Invocation, ItemProbe } from "../../../workloads/workload.ts";
+import { excepts, survives } from "../contract.ts";
+import { canDelete, itemBytesMaxOf, largeBytesMin, largestValueBytesOf, usualItemBytes } from "../data-limits.ts";
 import { probeKey, type StoreFacts } from "../facts.ts";
 import { progressMsOf } from "../limits.ts";
 import { failoverMsOf } from "../search/store-scenario.ts";
@@ -28,6 +31,9 @@ export interface StudiedWorld extends CallingWorld {
   readonly nodes: readonly number[];
   readonly machines: Pick<Machines, "names" | "pause" | "resume" | "kill">;
   readonly nowMs: () => number;
+  readonly isRunning: (node: number) => boolean;
+  /** Ends the checks of the nodes, so that later crashes and exceptions do not count. */
+  readonly endChecks: () => void;
 }
 
 type Probe = Invocation<WorkloadMethod>;
@@ -41,7 +47,7 @@ const errorLengthMax = 120;
 
 interface Study {
   /** What the later runs must leave out. */
-  readonly learned: Pick<Baseline, "itemBytesMax" | "refusedValue" | "withoutDeletes">;
+  readonly learned: Pick<Baseline, "itemBytesMax" | "refusedValue" | "withoutDeletes" | "keepsUtf8" | "withoutUtf8">;
   readonly doubts: readonly Untested[];
 }
 
@@ -49,9 +55,13 @@ interface Study {
 export function* studyData(world: StudiedWorld): Work<Study> {
   const ofItems = yield* studyItems(world);
   const refusedValue = yield* refusalOfLargestValue(world);
-  const ofDeletes = canDelete(world.store) ? yield* studyDeletes(world) : undefined;
+  const tried = canDelete(world.store) ? yield* tryDeletes(world) : undefined;
+  // It may break the nodes, so only the step that kills them comes later.
+  const ofLetters = yield* studyLetters({ ...world, store: { ...world.store, ...ofItems.learned } });
+  const problem = typeof tried === "object" ? yield* problemWithoutNodes(world, tried.remover) : tried;
+  const ofDeletes = problem === undefined ? undefined : studyOfDeletes(problem, world.file);
   return {
-    learned: { ...ofItems.learned, ...(refusedValue && { refusedValue }), ...ofDeletes?.learned },
+    learned: { ...ofItems.learned, ...(refusedValue && { refusedValue }), ...ofLetters, ...ofDeletes?.learned },
     doubts: [...ofItems.doubts, ...(ofDeletes?.doubts ?? [])],
   };
 }
@@ -116,10 +126,57 @@ function* refusalOfLargestValue(world: StudiedWorld): Work<string | undefined> {
   return (yield* succeeds(world, write, isAny)) ? undefined : [...errors].join(", ");
 }
 
-function* studyDeletes(world: StudiedWorld): Work<Study | undefined> {
-  const problem = yield* problemOfDeletes(world);
-  if (problem === undefined) return undefined;
-  const remedy = `if remove serves only for cleaning up, write except: { deletes: "the reason" } in ${world.file}`;
+type ValueProbe = ItemProbe<WorkloadMethod>;
+
+function* studyLetters(world: StudiedWorld): Work<Study["learned"]> {
+  const { store } = world;
+  const ofKeys = (key: string, value: string): ValueProbe => ({
+    write: creationOf(key, value, store),
+    read: store.has.includes("read") ? readOf(key) : { method: "compareAndSet", args: [key, value, value] },
+    itemsIn: (shown) => (shown === true ? [value] : typeof shown === "string" ? [shown] : []),
+  });
+  const ofItems = storeWorkloads.filter((it) => isOffered(it, store)).flatMap((it) => it.itemProbeOf ?? []);
+  const probes = [
+    ...(isOffered(registers, store) ? [{ probeOf: ofKeys, bytes: largestValueBytesOf(store) }] : []),
+    ...ofItems.map((probeOf) => ({ probeOf, bytes: itemBytesMaxOf(store) })),
+  ].filter(({ bytes }) => bytes >= largeBytesMin);
+  if (probes.length === 0 || excepts(store, "utf8")) return {};
+  world.endChecks();
+  for (const [position, { probeOf, bytes }] of probes.entries()) {
+    const wide = wholeValue(wideName("i", 0, Math.min(bytes, wideBytesMax)));
+    const problem = yield* problemOfLetters(world, wide, (key, value) => probeOf(probeKey + key + position, value));
+    if (problem !== undefined) return { withoutUtf8: `a value with letters outside ASCII ${problem}` };
+  }
+  return { keepsUtf8: true };
+}
+
+function* problemOfLetters(
+  world: StudiedWorld,
+  value: string,
+  probeOf: (key: string, value: string) => ValueProbe,
+): Work<string | undefined> {
+  const limitMs = progressMsOf(world.store);
+  const { write, read, itemsIn } = probeOf("utf", value);
+  // An election may be in progress, whose errors say nothing about the value.
+  yield* succeeds(world, probeOf("before", "i0").write, isAny, limitMs);
+  if (!(yield* succeeds(world, write, isAny))) return "was refused";
+  // The next value of a log or a connection shows a length that counts letters instead of bytes.
+  const next = probeOf("after", "i0");
+  if (!(yield* succeeds(world, next.write, isAny))) return "blocked the next write";
+  const isShown = (shown: unknown): boolean => itemsIn(shown).length > 0;
+  const isWhole = (shown: unknown): boolean => itemsIn(shown).includes(value);
+  if (!(yield* succeeds(world, read, isShown, limitMs))) return "could not be read";
+  if (!(yield* succeeds(world, read, isWhole))) return "came back damaged";
+  for (const node of world.nodes) {
+    // Some nodes answer no reads, and some lag.
+    if ("error" in (yield* attempt(world, node, next.read))) continue;
+    if (!(yield* succeeds({ ...world, nodes: [node] }, read, isWhole, limitMs))) return "reached only some nodes whole";
+  }
+  return world.machines.names.every((_, node) => world.isRunning(node)) ? undefined : "ended a node";
+}
+
+function studyOfDeletes(problem: string, file: string): Study {
+  const remedy = `if remove serves only for cleaning up, write except: { deletes: "the reason" } in ${file}`;
   return {
     // The search keeps its deletes if it can prove the problem, and then reports it with a plan.
     learned: problem === keptAtOnce || problem === keptForGood ? {} : { withoutDeletes: problem },
@@ -130,7 +187,8 @@ function* studyDeletes(world: StudiedWorld): Work<Study | undefined> {
 const keptAtOnce = "read returned a value right after remove";
 const keptForGood = "read did not return undefined after remove";
 
-function* problemOfDeletes(world: StudiedWorld): Work<string | undefined> {
+/** Returns a problem, or a node at which deletes work. */
+function* tryDeletes(world: StudiedWorld): Work<string | { readonly remover: number }> {
   let remover: number | undefined;
   // A node that takes no writes may refuse the call, but it must not pretend to succeed.
   for (const node of world.nodes) {
@@ -146,7 +204,7 @@ function* problemOfDeletes(world: StudiedWorld): Work<string | undefined> {
     if (problem !== undefined) return problem;
   }
   if (remover === undefined) return "remove failed at each node";
-  return (yield* problemWithoutPeers(world, remover)) ?? (yield* problemWithoutNodes(world, remover));
+  return (yield* problemWithoutPeers(world, remover)) ?? { remover };
 }
 
 /** A function for cleaning up may ignore an answer that reports an error. A node without its peers gives such answers. */

@@ -149,7 +149,7 @@ function studied(changes: Partial<File>): Studied | undefined {
   launch(
     (function* () {
       const world = { call, later, nowMs, machines, file: "s.ts", store: factsOf(file), nodes: [0] };
-      const { learned, doubts } = yield* studyData(world);
+      const { learned, doubts } = yield* studyData({ ...world, isRunning: () => state === "running", endChecks() {} });
       result = { ...learned, ...(doubts.length > 0 && { doubt: doubts.map(({ reason }) => reason).join() }) };
     })(),
   );
@@ -216,5 +216,28 @@ test.for<[string, Partial<File>, Studied]>([
     { itemBytesMax: 0, ...doubt("no such item") },
   ],
 ])("the trial recognizes a file that %s", ([_name, changes, learned]) => {
+  expect(studied({ ...changes, except: { ...changes.except, utf8: "see below" } })).toEqual(learned);
+});
+
+const storing = (change: (value: string) => string) => (node: Client, key: string, value: string) =>
+  node().set(key, change(value));
+const latin1 = storing((value) => Buffer.from(value).toString("latin1"));
+const withoutUtf8 = (reason: string): Studied => ({ withoutUtf8: expect.stringContaining(reason) });
+
+test.for<[string, Partial<File>, Studied]>([
+  ["keeps them", {}, { keepsUtf8: true }],
+  ["has a mistake for them", { write: storing((value) => atob(btoa(value))) }, withoutUtf8("was refused")],
+  ["decodes them as Latin-1", { write: latin1 }, withoutUtf8("came back damaged")],
+  ["damages them only in lists", { append: latin1 }, withoutUtf8("came back damaged")],
+])("letters of several bytes are no doubt in a file that %s", ([_name, changes, learned]) => {
   expect(studied(changes)).toEqual(learned);
+});
+
+test("a wide value has its size in bytes, and only the whole one gets its name back", () => {
+  const whole = wholeValue("v7wide32");
+  expect([whole, Buffer.byteLength(whole)]).toEqual(["v7wide32ж語𠮷ж語𠮷xxxxxx", 32]);
+  expect([whole, whole.replace("語", "\ufffd")].map(namedValue)).toEqual([
+    "v7wide32",
+    "v7wide32, damaged after 10 bytes",
+  ]);
 });

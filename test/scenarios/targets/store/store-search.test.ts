@@ -99,14 +99,16 @@ describe("the plans of a store", () => {
   test.each<[Partial<StoreFacts>, string]>([
     [
       { operations: ["snapshot"] },
-      "catchUp emptyLogs handover lateAnswers migration rivals shortTerms splitVote succession unanswered",
+      "catchUp emptyLogs handover lateAnswers migration rivals secondCrash shortTerms splitVote succession unanswered",
     ],
-    [{ has: ["read", "write"] }, "catchUp succession"],
-    [{ except: { partition: "a reason" } }, "catchUp handover splitVote"],
-    [{ except: { interrupt: "a reason", slowLinks: "a reason" } }, "catchUp handover succession"],
-    [{ nodes: 1 }, ""],
+    [{ has: ["read", "write"] }, "catchUp secondCrash succession"],
+    [{ except: { partition: "a reason" } }, "catchUp handover secondCrash splitVote"],
+    [{ except: { interrupt: "a reason", slowLinks: "a reason" } }, "catchUp handover secondCrash succession"],
+    [{ nodes: 1 }, "secondCrash"],
   ])("with %j have the patterns %j", (changes, names) => {
-    const features = new Set(searched(13, changes).flatMap(({ features = [] }) => features));
+    const features = new Set(
+      searched(changes.except?.["interrupt"] ? 40 : 13, changes).flatMap(({ features = [] }) => features),
+    );
     expect(
       [...features]
         .flatMap((it) => it.split("pattern/")[1] ?? [])
@@ -218,14 +220,14 @@ describe("the plans of a store", () => {
   });
 
   test("call one operation at each node within one round", () => {
-    const rolling = mixedPlansOf(60, { operations: ["leave"] }).filter((plan) =>
+    const rolling = mixedPlansOf(180, { operations: ["leave"] }).filter((plan) =>
       roundsOf(plan).some(({ fromMs, untilMs }) => {
         const ofRound = plan.faults.filter(({ atMs }) => fromMs <= atMs && atMs < untilMs);
         const targets = ofRound.flatMap(({ fault }) => (fault.fault === "operation" ? fault.target : []));
         return plan.members.every(({ name }) => targets.includes(name));
       }),
     );
-    expect(rolling.length).toBeGreaterThan(10);
+    expect(rolling.length).toBeGreaterThan(30);
   });
 
   test("prefer the operation whose name suggests a removal", () => {
@@ -396,7 +398,7 @@ test.each([
 ])("with inProcess: %s, %i runs from seed %i have each pattern", (inProcess, runs, firstSeed) => {
   const plans = searched(runs, { inProcess, operations: ["snapshot"] }, guestProfile, firstSeed);
   const patterns = plans.flatMap(({ features = [] }) => features.filter((it) => it.startsWith("pattern/")));
-  expect(new Set(patterns).size).toBe(10);
+  expect(new Set(patterns).size).toBe(11);
 });
 
 test("one run has each kind of fault that the table allows a store of processes", () => {
@@ -448,4 +450,31 @@ test("a plan keeps its hazards and its file system, and otherwise gets that of t
   expect([plan.fileSystem, plansOf(1)[0]?.fileSystem]).toEqual(["posix", undefined]);
   const refitted = fitted({ ...plan, ...own }, { ...facts, fileSystem: "posix" });
   expect(checkPlan(refitted)).toMatchObject({ ok: true, plan: own });
+});
+
+test("a clock is wrong by hours only if it may jump both ways, because the healing sets it right", () => {
+  const hoursOf = (except: StoreFacts["except"] = {}): Set<number> =>
+    new Set(
+      faultsOf(plansOf(9, { except }).slice(8)).flatMap((it) =>
+        "byMs" in it && Math.abs(it.byMs) >= 3_600_000 ? Math.sign(it.byMs) : [],
+      ),
+    );
+  expect(hoursOf()).toEqual(new Set([1, -1]));
+  for (const name of ["clockAhead", "clockBack", "clockJump", "wrongClock"])
+    expect(hoursOf({ [name]: "a reason" }), name).toEqual(new Set());
+});
+
+test.each<[StoreFacts["has"], string]>([
+  [["read", "write"], "v"],
+  [["append", "readAll"], "i"],
+])("with %j, values have letters of several bytes only after the baseline run has kept one", (has, kind) => {
+  const isWide = (plan: Plan): boolean => new RegExp(`"${kind}\\d+wide`).test(JSON.stringify(plan.clients));
+  const store = { has, keepsUtf8: true } as const;
+  const plans = plansOf(8, store);
+  expect(new Set(plans.map(isWide))).toEqual(new Set([true, false]));
+  for (const plan of plans) {
+    expect(checkPlan(plan)).toMatchObject({ ok: true });
+    expect(fitted(plan, { ...facts, ...store })).toEqual(plan);
+  }
+  expect(plansOf(8, { has }).some(isWide)).toBe(false);
 });
