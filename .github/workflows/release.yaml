@@ -21,6 +21,7 @@ jobs:
           - real-bugs
           - simulator
           - in-process
+          - cores
           - go
           - etcd
           - native
