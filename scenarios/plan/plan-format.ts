@@ -291,6 +291,7 @@ function fieldIssue(plan: Plan, value: unknown, place: string, accepts: Accepted
   }
   const name = String(value);
   if (accepts === "joiner") return joinerIssue(plan, name, place);
+  if (accepts === "member or all") return memberIssue(plan, name, place, [anyNode]);
   if (accepts === "end of a message") return memberIssue(plan, name, place, [anyNode, anyClient]);
   if (accepts === "target or all" && name === "all") return undefined;
   const others = accepts === "member" ? [] : accepts === "target or self" ? [...roles, "self"] : roles;

@@ -1,8 +1,13 @@
 /*
  * The faults of the links between members. Only datagrams are repeated and reordered.
  */
+
+import { resultOfBreak, withoutBreak } from "../../reports/host/connections/break-result.ts";
+import type { WaitingBreak } from "../../reports/host/connections/breaks.ts";
 import type { FaultOf, LinkParameters } from "../../scenarios/plan/faults/faults.ts";
-import type { Blockage, Link, LinkSettings } from "../machine/net/network.ts";
+import { anyClient, fitsEnd } from "../../scenarios/plan/faults/messages.ts";
+import type { FaultResult } from "../../scenarios/run/faults/fault-effect.ts";
+import type { Blockage, ConnectionEnds, Link, LinkSettings } from "../machine/net/network.ts";
 import { nsPerMs, nsPerUs } from "../machine/timeline.ts";
 import type { GuestNode } from "./node.ts";
 import type { Stage } from "./stage.ts";
@@ -32,10 +37,15 @@ export const linksOf =
 
 export class Links {
   readonly #stage: Stage;
+  readonly #members: readonly GuestNode[];
+  /** The faults `dropReply`, each with the link of its reply. */
+  readonly #lostReplies = new Map<WaitingBreak<ConnectionEnds>, Link>();
+  readonly #waitEnds: (() => void)[] = [];
   readonly #all: readonly { readonly from: GuestNode; readonly to: GuestNode; readonly link: Link }[];
 
   constructor(stage: Stage, members: readonly GuestNode[]) {
     this.#stage = stage;
+    this.#members = members;
     this.#all = members.flatMap((from) =>
       members
         .filter((to) => to !== from)
@@ -57,7 +67,52 @@ export class Links {
   }
 
   hit(selection: Selection, { fault, clientPort }: FaultOf<"dropReply" | "delayRequest">): void {
-    for (const link of this.#select(selection)) link[fault](clientPort);
+    for (const { from, to, link } of this.#all.filter((it) => selection(it.from.name, it.to.name))) {
+      if (fault === "delayRequest") link.delayRequest(clientPort);
+      else
+        this.#arm(link, {
+          at: { point: "reply" },
+          fits: (it) => it.server === from.machine.ip && it.client === to.machine.ip && it.clientPort === clientPort,
+          onBreak() {
+            link.stoppedPackets += 1;
+          },
+        });
+    }
+  }
+
+  /** @param spares whether the connections between the clients and that node must work now */
+  breakConnection(
+    fault: FaultOf<"breakConnection">,
+    spares: (node: string) => boolean,
+    report: (result: FaultResult) => void,
+  ): void {
+    const namesOf = ({ client, server }: ConnectionEnds) => ({ from: this.#nameAt(client), to: this.#nameAt(server) });
+    const waiting: WaitingBreak<ConnectionEnds> = {
+      at: fault,
+      fits(ends) {
+        const { from, to } = namesOf(ends);
+        return fitsEnd(fault.from, from) && fitsEnd(fault.to, to) && !(from === anyClient && spares(to));
+      },
+      onBreak: (hit, ends) => report(resultOfBreak(fault, hit, namesOf(ends))),
+    };
+    const { breaks } = this.#stage.network;
+    breaks.arm(waiting);
+    this.#waitEnds.push(() => void (breaks.end(waiting) && report(withoutBreak)));
+  }
+
+  /** Ends the faults `breakConnection` that have met no message. */
+  endWaits(): void {
+    for (const end of this.#waitEnds.splice(0)) end();
+  }
+
+  /** The healing of the link ends the wait. */
+  #arm(link: Link, waiting: WaitingBreak<ConnectionEnds>): void {
+    this.#stage.network.breaks.arm(waiting);
+    this.#lostReplies.set(waiting, link);
+  }
+
+  #nameAt(ip: number): string {
+    return this.#members.find(({ machine }) => machine.ip === ip)?.name ?? anyClient;
   }
 
   set(selection: Selection, settings: Partial<LinkSettings>): void {
@@ -73,7 +128,9 @@ export class Links {
   /** Packets that are on their way keep their delay, unless a limited rate has left a long backlog. */
   heal(selection: Selection): void {
     this.set(selection, { ...settingsOf(this.#stage.plan.link), lossPpm: 0, duplicatePpm: 0, reorderPpm: 0 });
-    for (const link of this.#select(selection)) link.heal();
+    const links = this.#select(selection);
+    for (const link of links) link.heal();
+    for (const [waiting, link] of this.#lostReplies) if (links.includes(link)) this.#stage.network.breaks.end(waiting);
   }
 
   #select(selection: Selection): readonly Link[] {

@@ -86,7 +86,8 @@ export class GuestMachines implements Machines {
     // The table skips these faults if the server lacks them.
     if (fault.fault === "operation" || fault.fault === "dropClient") return undefined;
     if (isMessageFault(fault) && this.#server.messages !== undefined) return undefined;
-    if (fault.fault === "silenceConnections" && this.#server.store !== undefined) return undefined;
+    const isOfConnection = fault.fault === "silenceConnections" || fault.fault === "breakConnection";
+    if (isOfConnection && this.#server.store !== undefined) return undefined;
     if (fault.fault === "lateFileCalls" && this.#server.hasThreadPools) return undefined;
     if (("clientPort" in fault || fault.fault === "failRead") && this.#server.ownLoad !== undefined) return undefined;
     if (this.#server.isOwnMember && this.#server.lostDisks === undefined && isOfLostDisk(fault))
@@ -230,6 +231,7 @@ export class GuestMachines implements Machines {
     return atOnce(() => {
       for (const id of this.#traps.keys()) this.#stage.diskFaults.removeTrap(id);
       this.#server.messages?.end();
+      this.#links.endWaits();
     });
   }
 
@@ -242,6 +244,8 @@ export class GuestMachines implements Machines {
       this.#stage.diskFaults.delayBeginnings(name, () => (random.below(100) < percent ? 1 + random.below(byMs) : 0));
     },
     hitConnection: ({ from, to }, fault) => this.#links.hit((a, b) => a === from && b === to, fault),
+    breakConnection: (fault, report) =>
+      atOnce(() => this.#links.breakConnection(fault, (name) => this.#server.isAsked?.(name) === true, report)),
     stall: (name, fault) => {
       const idle = { fault, name };
       this.#idleStalls.add(idle);

@@ -65,6 +65,8 @@ export interface GuestServer extends Server {
   begin?(): void;
   /** Brings the `belief` of each node up to date. Absent: it always is. */
   learnRoles?(): Work;
+  /** Whether Faultline waits for the role of that node now. No fault breaks the connection of such a question. */
+  isAsked?(node: string): boolean;
   /** Returns the time of the longest successful call since the last request, if it has exceeded the limit of a call. */
   takeSlowCallMs?(): number | undefined;
   /** How a trace reads the connections to that port. Undefined: it leaves them out. */

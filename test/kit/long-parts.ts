@@ -12,7 +12,7 @@ const patterns = {
   example: "real-bugs/raft-kv",
   "real-bugs": "real-bugs/(costly-plans|simulated)",
   simulator: "(core|scenarios/check|planted|reports|sim/scopes|sim/search)/.*|sim/targets/client/.*",
-  "in-process": "sim/node/(?!cores/).*",
+  "in-process": "sim/node/(?!cores/).*|real-bugs/reconnections",
   cores: "sim/node/cores/.*",
   go: "sim/go/(go-packages|like-linux|limits|markers|releases|test-kinds)|sim/targets/store/probing-store",
   etcd: "sim/go/(checkout|engines)|sim/targets/etcd/.*",

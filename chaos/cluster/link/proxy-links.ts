@@ -3,8 +3,11 @@
  * table shows which member opened a connection. Without that table, only the links of Faultline members can be cut.
  */
 
+import { setTimeout as pause } from "node:timers/promises";
 import type { Random } from "../../../core/index.ts";
-import type { LinkParameters } from "../../../scenarios/plan/faults/faults.ts";
+import { resultOfBreak, withoutBreak } from "../../../reports/host/connections/break-result.ts";
+import type { FaultOf, LinkParameters } from "../../../scenarios/plan/faults/faults.ts";
+import type { FaultResult } from "../../../scenarios/run/faults/fault-effect.ts";
 import type { ProcessIdentity } from "../process/process-tree.ts";
 import { Thread } from "../thread.ts";
 import { hasSocketTable } from "./connection-owner.ts";
@@ -24,11 +27,16 @@ import {
 import type { Proxies } from "./proxy-worker.ts";
 
 const loopback = "127.0.0.1";
+/** A broken connection is in the history at most this much later. */
+const askEveryMs = 10;
 
 export class ProxyLinks {
   /** Only the methods of this class change them. */
   faults = noLinkFaults();
   protected readonly proxies: Thread<Proxies> | undefined;
+  /** The waits of the faults `breakConnection` since the last healing. They need the proxy on each link. */
+  protected readonly breaks = new Map<number, Promise<void>>();
+  #lastBreak = 0;
   readonly #dialFlags = new Map<string, string>();
 
   /**
@@ -88,6 +96,31 @@ export class ProxyLinks {
   /** See {@link LinkProxy.silence}. */
   async silence(name: string): Promise<number> {
     return (await this.proxies?.call("silence", name)) ?? 0;
+  }
+
+  /** @param report gets the result when a connection has broken, or at `endBreaks` */
+  async breakConnection(fault: FaultOf<"breakConnection">, report: (result: FaultResult) => void): Promise<void> {
+    const id = ++this.#lastBreak;
+    await this.proxies?.call("armBreak", id, fault);
+    const wait = async (): Promise<void> => {
+      await pause(askEveryMs);
+      const isLast = !this.breaks.has(id);
+      const made = await this.proxies?.call("madeBreak", id, isLast);
+      if (made === undefined && !isLast) return wait();
+      report(made === undefined ? withoutBreak : resultOfBreak(fault, made.hit, made.ends));
+    };
+    // `stoppedData` reports a failure of the proxies.
+    this.breaks.set(
+      id,
+      wait().catch(() => undefined),
+    );
+    if (this.breaks.size === 1) await this.apply(this.faults);
+  }
+
+  async endBreaks(): Promise<void> {
+    const waits = [...this.breaks.values()];
+    this.breaks.clear();
+    await Promise.all(waits);
   }
 
   /** Delays and limits the links from and to these members. */

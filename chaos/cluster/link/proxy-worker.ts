@@ -3,10 +3,14 @@
  * `execSync("etcdctl put …")` of a test, a breakpoint or the page of another drill would cut all links.
  */
 
+import type { Break, WaitingBreak } from "../../../reports/host/connections/breaks.ts";
+import type { FaultOf } from "../../../scenarios/plan/faults/faults.ts";
+import { fitsEnd } from "../../../scenarios/plan/faults/messages.ts";
 import { seededRandom } from "../../member/random.ts";
 import type { ProcessIdentity } from "../process/process-tree.ts";
 import { serve } from "../thread.ts";
 import { connectionOwner, type DialledConnection } from "./connection-owner.ts";
+import type { Link } from "./links.ts";
 import { type Address, LinkProxy } from "./proxy.ts";
 
 interface Member {
@@ -30,7 +34,26 @@ function senderOf(dialled: DialledConnection): string | undefined {
   return isUp ? connectionOwner(dialled, members) : undefined;
 }
 
+/** By the number of the fault. */
+const breaks = new Map<number, { readonly waiting: WaitingBreak<Link>; made?: { hit: Break; ends: Link } }>();
+
 const api = {
+  armBreak(id: number, fault: FaultOf<"breakConnection">): void {
+    const waiting: WaitingBreak<Link> = {
+      at: fault,
+      fits: ({ from, to }) => fitsEnd(fault.from, from) && fitsEnd(fault.to, to),
+      onBreak: (hit, ends) => void breaks.set(id, { waiting, made: { hit, ends } }),
+    };
+    breaks.set(id, { waiting });
+    if (fault.point === "rareMessage") proxy.breaks.countTopics();
+    proxy.breaks.arm(waiting);
+  },
+  /** Returns undefined if that fault has broken no connection so far. @param isLast it then waits no longer */
+  madeBreak(id: number, isLast: boolean) {
+    const found = breaks.get(id);
+    if (isLast && found !== undefined) proxy.breaks.end(found.waiting);
+    return found?.made;
+  },
   seed(seed: number): void {
     random = seededRandom(String(seed));
   },

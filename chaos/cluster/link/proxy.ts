@@ -11,9 +11,10 @@
 import { once } from "node:events";
 import { type AddressInfo, createServer, connect as dial, type Server, type Socket } from "node:net";
 import type { Random } from "../../../core/index.ts";
+import { type Break, type Breaker, ConnectionBreaks } from "../../../reports/host/connections/breaks.ts";
 import type { DialledConnection } from "./connection-owner.ts";
 import { DelayLine } from "./delay-line.ts";
-import { type LinkFaults, type LinkState, linkName, noLinkFaults } from "./links.ts";
+import { type Link, type LinkFaults, type LinkState, linkName, noLinkFaults } from "./links.ts";
 
 /** Most bytes that one direction of a connection holds back. At this limit the proxy stops reading from the source. */
 const heldBytesMax = 8 * 1024 * 1024;
@@ -25,6 +26,7 @@ export interface Address {
 
 export class LinkProxy {
   readonly random: Pick<Random, "below">;
+  readonly breaks = new ConnectionBreaks<Link>();
   readonly #senderOf: (dialled: DialledConnection) => string | undefined;
   readonly #servers: Server[] = [];
   readonly #members: { readonly name: string; readonly proxy: Address; readonly own: Address }[] = [];
@@ -169,6 +171,8 @@ class Connection {
   readonly #proxy: LinkProxy;
   readonly #options: ConnectionOptions;
   readonly #lines: readonly DelayLine[];
+  /** Undefined for the connection of a process that is no member. */
+  readonly #breaker: Breaker | undefined;
   #open = true;
 
   constructor(proxy: LinkProxy, options: ConnectionOptions) {
@@ -177,6 +181,7 @@ class Connection {
     const { from, to } = options;
     this.from = from;
     this.to = to;
+    this.#breaker = from === undefined ? undefined : proxy.breaks.follow({ from, to });
     this.#lines = [this.#carry(options.near, options.far, from, to), this.#carry(options.far, options.near, to, from)];
     const sockets = [options.near, options.far];
     const ended = (): void => {
@@ -193,13 +198,21 @@ class Connection {
     else for (const line of this.#lines) line.release();
   }
 
-  destroy(): void {
+  destroy(end = (socket: Socket): unknown => socket.destroy()): void {
     if (!this.#open) return;
     this.#open = false;
     for (const line of this.#lines) line.close();
-    this.#options.near.destroy();
-    this.#options.far.destroy();
+    end(this.#options.near);
+    end(this.#options.far);
     this.#options.closed();
+  }
+
+  #breakOff({ bytes, keptBytes, isOrderly }: Break, sink: Socket): void {
+    this.destroy((socket) =>
+      socket.write(bytes.subarray(0, socket === sink ? keptBytes : 0), (error) =>
+        isOrderly || error ? socket.destroy() : socket.resetAndDestroy(),
+      ),
+    );
   }
 
   /**
@@ -247,7 +260,9 @@ class Connection {
       line.after(delayMs() + slow.sendMs + slow.delayMs, () => {
         heldBytes -= bytes.length;
         // A cut that began during the delay also loses these bytes.
-        if (isCut()) lose();
+        const hit = isCut() ? undefined : this.#breaker?.(bytes, source === this.#options.far);
+        if (hit !== undefined) this.#breakOff(hit, sink);
+        else if (isCut()) lose();
         else if (!sink.write(bytes)) source.pause();
         resume();
       });

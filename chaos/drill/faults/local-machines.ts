@@ -97,7 +97,9 @@ export function localMachines(
       workOf(() => watch(interrupt, begin, context).then((release) => void releases.push(release))),
     endWaits: () =>
       workOf(() =>
-        Promise.all([background.cancel(), ...releases.splice(0).map((release) => release())]).then(() => undefined),
+        Promise.all([background.cancel(), links.endBreaks(), ...releases.splice(0).map((release) => release())]).then(
+          () => undefined,
+        ),
       ),
 
     restartsAfterDiskError: cluster.restartsAfterDiskError,
@@ -108,6 +110,7 @@ export function localMachines(
       damageRecord: (name) => workOf(() => flipBit(name, context, damageStoredRecord)),
       flipValue: (name) => workOf(() => flipBit(name, context, flipStoredValue)),
       failpoint: (name, fault) => workOf(() => setFailpoint(name, fault, context)),
+      breakConnection: (fault, report) => workOf(() => links.breakConnection(fault, report)),
       silenceConnections: (name, { connection }) => workOf(() => silence(name, connection)),
     },
   };

@@ -138,7 +138,7 @@ export class NamespaceLinks extends ProxyLinks {
     const isMutual = ({ name }: MemberNamespace): boolean => this.stateOf({ from: to.name, to: name }) === "cut";
     const addressesOf = (namespaces: readonly MemberNamespace[]): string[] =>
       namespaces.map(({ peerAddress }) => peerAddress);
-    const needsProxy = this.#isDelayed || this.faults.slow.size > 0;
+    const needsProxy = this.#isDelayed || this.faults.slow.size > 0 || this.breaks.size > 0;
     return {
       // If both directions are cut, drop all packets.
       dropFrom: addressesOf(cut.filter(isMutual)),

@@ -116,7 +116,7 @@ const needsFiles = (store: LoadedStore): boolean =>
   lastingPromiseOf(store) !== undefined && survives(store, "powerLoss");
 
 const possibleAbilities: readonly Ability[] = [
-  ...(["processes", "cut", "loss", "delay", "slowLinks", "clog", "clockJump"] as const),
+  ...(["processes", "cut", "loss", "delay", "slowLinks", "clog", "breaks", "clockJump"] as const),
   ...(["powerLoss", "fullDisk", "failingSync", "slowSync", "diskDamage", "operations", "clients"] as const),
 ];
 
@@ -142,8 +142,8 @@ async function abilitiesOf(
   };
   const links =
     store.nodes > 1 && network === "netns"
-      ? {}
-      : { cut: noLinks, loss: noLinks, delay: noLinks, clog: noLinks, slowLinks: noLinks };
+      ? { breaks: all.delay }
+      : { cut: noLinks, loss: noLinks, delay: noLinks, clog: noLinks, slowLinks: noLinks, breaks: noLinks };
   const ofEtcd = { whyNot: "the drill does not know the files or the API of this store" };
   const excepted = abilitiesOfFaults.flatMap(([kind, names]) =>
     survives(store, kind) ? [] : names.map((name) => [name, excluded] as const),

@@ -96,7 +96,13 @@ const rows = {
     title: "one connection",
     sim: "special",
     on: "none",
-    because: "only the simulator of a folder with services hits one connection at one send",
+    because: "only the simulator hits a connection of a client, or one send of a folder's service",
+  },
+  breaks: {
+    title: "break connections",
+    sim: "special",
+    on: "store",
+    because: "only the nodes of a store file get a connection that breaks at a message",
   },
   messages: {
     title: "single messages",

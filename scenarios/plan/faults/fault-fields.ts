@@ -42,7 +42,8 @@ export const isRole = (target: FaultTarget): boolean => roles.includes(target);
  * The names that a field accepts. "member": a member of the plan. "joiner": one that joins later. "target": a member or
  * a role. "end of a message": a member, "all" or "client".
  */
-export type AcceptedNames = "member" | "joiner" | "target" | "target or all" | "target or self" | "end of a message";
+export type AcceptedNames =
+  "member" | "member or all" | "joiner" | "target" | "target or all" | "target or self" | "end of a message";
 
 /** A field of a fault. If it has `accepts`, the reader of plans checks each name in it against the plan's members. */
 export type FaultField<Value = unknown> = Shape<Value> & { readonly accepts?: AcceptedNames };

@@ -36,10 +36,10 @@ const rows = {
   lagConnections: { meaning: "open connections hold their data back", folders: "rounds", nodes: "never" },
   silenceConnections: { meaning: "open connections drop their data", folders: "never", nodes: "never" },
   lostReply: {
-    meaning: "one connection breaks before its reply arrives",
+    meaning: "one connection breaks, such as before its reply arrives",
     folders: "points",
     nodes: "never",
-    home: "only the services of a test folder and the clients of etcd get it",
+    home: "only store files, the services of a test folder and the clients of etcd get it",
   },
   lateRequest: { meaning: "one connection holds a request back", folders: "points", nodes: "never", home: ofServices },
   dropClient: {

@@ -9,6 +9,10 @@ import { type RecordedFault, row } from "./row.ts";
 export const anyClient = "client";
 export const anyNode = "all";
 
+/** Whether the end that a fault names stands for this node, or for a client. */
+export const fitsEnd = (named: string, end: string): boolean =>
+  named === end || (named === anyNode && end !== anyClient);
+
 const ends = { from: naming("end of a message"), to: naming("end of a message") };
 /** Without `forMs`, the fault hits the next message between its ends, after `skip` of them have passed. */
 const choice = {

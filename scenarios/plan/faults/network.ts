@@ -1,12 +1,14 @@
 /*
  * The faults of links and of single connections, and their repair.
  */
-import { wholeNumber } from "../../shape.ts";
+import { oneOfTexts, trueOrFalse, wholeNumber } from "../../shape.ts";
 import { bytesPerSecond, linkParameters, milliseconds, naming, several } from "./fault-fields.ts";
 import { peerPartitionText } from "./fault-traits.ts";
+import { anyClient } from "./messages.ts";
 import { percentText, row, target } from "./row.ts";
 
 const clientPort = wholeNumber({ min: 1, max: 65_535 });
+const breakPoint = oneOfTexts(["handshake", "request", "reply", "rareMessage"]);
 
 export const networkFaults = {
   /** Clients still reach the member. */
@@ -111,6 +113,31 @@ export const networkFaults = {
         : `the open connections of ${members} fall silent`,
     needs: "silence",
     traits: { kind: "silenceConnections", stores: true, effect: "made", blame: "none", isDelay: false, starts: false },
+    harm: { node: "none", disk: "none", clock: false, mayStallLeader: true },
+  }),
+  /** `from` has opened the connection. The fault waits for its message until all faults end. */
+  breakConnection: row({
+    meaning:
+      "One connection breaks in its handshake, or at a request, a reply or a rare message. Both ends keep running.",
+    fields: {
+      from: naming("end of a message"),
+      to: naming("member or all"),
+      /** "handshake": a message of a new connection. A request comes from `from`, and a reply from `to`. */
+      point: breakPoint,
+    },
+    optional: {
+      /** So many such messages pass first. For a handshake, those of one connection count, in both directions. */
+      skip: wholeNumber({ min: 0, max: 1_000_000 }),
+      /** The share of the message that still arrives. Absent: nothing. */
+      percent: wholeNumber({ min: 0, max: 100 }),
+      /** Both ends read the end of the stream, as if a proxy had closed it. Absent: they get a reset. */
+      isOrderly: trueOrFalse,
+    },
+    // The world describes the message that it has hit.
+    phrase: ({ detail }) => detail,
+    needs: "breaks",
+    alsoNeeds: ({ from }) => (from === anyClient ? ["connections"] : []),
+    traits: { kind: "lostReply", stores: true, effect: "made", blame: "none", isDelay: false, starts: false },
     harm: { node: "none", disk: "none", clock: false, mayStallLeader: true },
   }),
   /** Only the points of a folder have this fault and the next, because they know the port. */

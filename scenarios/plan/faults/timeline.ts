@@ -84,6 +84,8 @@ function methodsAt(atMs: number) {
     silenceConnections: (target: FaultTarget, how: Options<"silenceConnections"> = {}) =>
       planned({ fault: "silenceConnections", target, ...how }),
     delayLink: (link: Omit<FaultOf<"delayLink">, "fault">) => planned({ fault: "delayLink", ...link }),
+    /** `from` has opened the connection: a node, "all" or "client". By default, nothing of the message arrives. */
+    breakConnection: (how: Omit<FaultOf<"breakConnection">, "fault">) => planned({ fault: "breakConnection", ...how }),
     /** `from` and `to` are a node, "all" or "client". Only a core gets this fault and the next two. */
     loseMessage: (message: Omit<FaultOf<"loseMessage">, "fault">) => planned({ fault: "loseMessage", ...message }),
     delayMessage: (message: Omit<FaultOf<"delayMessage">, "fault">) => planned({ fault: "delayMessage", ...message }),

@@ -151,6 +151,8 @@ export interface OwnFaults {
   delayLink?(link: Link, delayMs: number): void;
   lagConnections?(name: string, percent: number): void;
   hitConnection?(link: Link, fault: FaultOf<"dropReply" | "delayRequest">): void;
+  /** @param report as for `hitMessages` */
+  breakConnection?(fault: FaultOf<"breakConnection">, report: (result: FaultResult) => void): Work;
   /** @param report gets the result when the fault has hit a message, or has ended without one */
   hitMessages?(fault: MessageFault, report: (result: FaultResult) => void): void;
   stall?(name: string, fault: FaultOf<"stall">): void;

@@ -34,6 +34,7 @@ const examples: Partial<Examples> & Pick<Examples, WithMoreThanTarget> = {
   delayLink: [{ from: "n2", to: "n3", delayMs: 200 }],
   silenceConnections: ["n1", { connection: 0 }],
   lateFileCalls: ["n1", { byMs: 20 }],
+  breakConnection: [{ from: "client", to: "n1", point: "reply" }],
   loseMessage: [{ from: "n1", to: "n2" }],
   delayMessage: [{ from: "n1", to: "n2", byMs: 500 }],
   repeatMessage: [{ from: "client", to: "n1", byMs: 500 }],

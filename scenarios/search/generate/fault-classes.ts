@@ -144,7 +144,12 @@ const rows: { readonly [Kind in KindOf<FaultName>]: RowOf<Kind> } = {
     to: anyNode,
     byMs,
   })),
-  lostReply: ofPoints,
+  lostReply: {
+    ...ofStores,
+    named: only("lostReply", ({ fromMs }) => [
+      at(fromMs).breakConnection({ from: anyClient, to: anyNode, point: "reply" }),
+    ]),
+  },
   lateRequest: ofPoints,
   dropClient: { ...ofStores, named: only("dropClient", ({ fromMs }) => [at(fromMs).dropClient("all")]) },
   slowDisk: {

@@ -113,7 +113,7 @@ function faultOn(planned: Fault, store: StoreFacts, plan: Pick<Plan, "scenario" 
     const duplicatePpm = exceptsKind(store, "repeatedMessage") ? 0 : fault.law.duplicatePpm;
     return [{ ...fault, law: { ...fault.law, lossPpm, duplicatePpm } }];
   }
-  if (isMessageFault(fault)) {
+  if (isMessageFault(fault) || fault.fault === "breakConnection") {
     const endOf = (end: string): string => (end === anyClient ? end : nodeOf(end));
     return [{ ...fault, from: endOf(fault.from), to: endOf(fault.to) }];
   }

@@ -130,7 +130,7 @@ export interface Store<Port extends string = string, Client = unknown, State = u
    * nodes may lack it.
    */
   start?(node: StoreNode<Port>, nodes: StoreNodes<Port>): Awaitable<StoreCommand | readonly StoreCommand[]>;
-  /** Returns a client of this node. The client must not repeat a write by itself. After an error, the drill closes it. */
+  /** Returns a client of this node. It may repeat a write only if the server recognizes the repetition. After an error, the drill closes it. */
   connect(node: StoreNode<Port>, nodes: StoreNodes<Port>): Awaitable<Client>;
   close?(client: Client): Awaitable<unknown>;
   /** Runs with a client of the first node that serves clients when all nodes have started, for example to create a table. Repeated until it succeeds. */

@@ -30,15 +30,25 @@ interface FlowOptions {
   readonly onLoss: () => void;
   /** Runs when a fault keeps bytes from arriving. */
   readonly onHeld?: () => void;
+  /** Sees each write that is about to arrive. Returns true if it has broken the connection there. */
+  readonly breaksAt: (bytes: Uint8Array) => boolean;
+}
+
+interface Packet {
+  atNs: number;
+  readonly arrive: Arrival;
+  readonly bytes: Uint8Array | undefined;
+  readonly isRest: boolean;
 }
 
 /** The packets that one socket has sent, and its peer has not received yet. */
 export class Flow implements HeldPackets {
   readonly connection: { readonly name: string; readonly openedNs: number };
   readonly #options: FlowOptions;
-  #packets: { atNs: number; readonly arrive: Arrival; readonly sizeBytes: number }[] = [];
+  #packets: Packet[] = [];
   #lastNs = 0;
   #isSilent = false;
+  #isBroken = false;
 
   constructor(options: FlowOptions) {
     this.#options = options;
@@ -64,10 +74,9 @@ export class Flow implements HeldPackets {
       timeline.note(name, bytes, route);
       tap?.sent(bytes);
     }
-    const sizeBytes = bytes?.length ?? 0;
-    const dueNs = link?.arrivalNs(timeline.nowNs, sizeBytes) ?? timeline.nowNs + loopbackNs;
+    const dueNs = link?.arrivalNs(timeline.nowNs, bytes?.length ?? 0) ?? timeline.nowNs + loopbackNs;
     this.#lastNs = Math.max(this.#lastNs + (isRest ? restNs : 0), dueNs);
-    this.#packets.push({ atNs: this.#lastNs, arrive, sizeBytes });
+    this.#packets.push({ atNs: this.#lastNs, arrive, bytes, isRest });
     link?.noteSent(this);
     timeline.at(this.#lastNs, this.deliver);
   };
@@ -75,14 +84,33 @@ export class Flow implements HeldPackets {
   readonly deliver = (): void => {
     const { timeline, link, tap, onHeld } = this.#options;
     if (this.#packets.length === 0 || this.#isSilent || link?.holds(this)) {
-      if (this.#packets.some(({ sizeBytes }) => sizeBytes > 0)) onHeld?.();
+      if (this.#packets.some(({ bytes }) => bytes?.length)) onHeld?.();
       return;
     }
     for (let next = this.#packets[0]; next !== undefined && next.atNs <= timeline.nowNs; next = this.#packets[0]) {
+      if (this.#isBroken) this.lose();
+      if (this.#isBroken || this.#breaksAt(next)) return;
       this.#packets.shift();
-      if (next.arrive() === true) tap?.arrived(next.sizeBytes);
+      if (next.arrive() === true) tap?.arrived(next.bytes?.length ?? 0);
     }
   };
+
+  #breaksAt({ bytes, isRest }: Packet): boolean {
+    if (!bytes?.length || isRest) return false;
+    const rest = this.#packets[1];
+    return this.#options.breaksAt(rest?.isRest && rest.bytes ? Buffer.concat([bytes, rest.bytes]) : bytes);
+  }
+
+  /** Whether only the first part of a write has arrived. */
+  get isWithinWrite(): boolean {
+    return this.#packets[0]?.isRest === true;
+  }
+
+  /** The packets on their way are lost, and each further one resets the connection. */
+  breakOff(): void {
+    this.#isBroken = true;
+    this.#packets = [];
+  }
 
   /** No packet arrives any more, and no healing resets the connection. Only the timers of its ends can close it. */
   silence(): void {

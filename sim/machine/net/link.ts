@@ -59,8 +59,6 @@ export class Link {
   readonly #held = new Map<HeldPackets, number>();
   /** Each tells whether it holds that connection back. */
   #lags: ((connection: NonNullable<HeldPackets["connection"]>) => boolean)[] = [];
-  /** The ends of the names of the connections that lose their packets. */
-  #broken: string[] = [];
   #isReceiverOff = false;
   /** The connections that have sent at a limited rate. */
   readonly #queued = new Set<HeldPackets>();
@@ -91,11 +89,6 @@ export class Link {
     this.notify();
   }
 
-  /** Until the link heals, a packet for the client with that port is lost, and resets its connection. */
-  dropReply(clientPort: number): void {
-    this.#broken.push(`:${clientPort}<`);
-  }
-
   /** A receiver without power gets no datagrams. TCP repeats its packets until the power is back. */
   setReceiverPower(isOn: boolean): void {
     this.#isReceiverOff = !isOn;
@@ -109,7 +102,6 @@ export class Link {
     this.#release();
     this.#state = "open";
     this.#lags = [];
-    this.#broken = [];
     for (const packets of this.#queued) packets.hurry(timeline.nowNs + backlogNsMax);
     this.#queued.clear();
     this.#busyUntilNs = Math.min(this.#busyUntilNs, timeline.nowNs + backlogNsMax);
@@ -135,11 +127,6 @@ export class Link {
 
   /** Returns true if the packets cannot pass. The link then loses them, or delivers them later. */
   holds(packets: HeldPackets): boolean {
-    if (this.#broken.some((end) => packets.connection?.name.endsWith(end))) {
-      this.stoppedPackets += 1;
-      packets.lose();
-      return true;
-    }
     if (!this.stops(packets)) return false;
     if (this.#state === "cut" || this.#isLagging(packets)) this.stoppedPackets += 1;
     if (!this.#held.has(packets)) this.#held.set(packets, this.#options.timeline.nowNs);

@@ -3,6 +3,7 @@
  */
 
 import type { Random } from "../../../core/index.ts";
+import { ConnectionBreaks } from "../../../reports/host/connections/breaks.ts";
 import type { Hazard } from "../../../scenarios/plan/hazards.ts";
 import { errno } from "../errno.ts";
 import type { Timeline } from "../timeline.ts";
@@ -47,6 +48,13 @@ export interface PeerConnection {
   readonly flows: readonly Flow[];
 }
 
+/** The machines of a TCP connection. The client has opened it. */
+export interface ConnectionEnds {
+  readonly client: number;
+  readonly clientPort: number;
+  readonly server: number;
+}
+
 /** A socket has joined a group of multicast. */
 interface Membership {
   readonly machine: number;
@@ -89,6 +97,7 @@ export class Network {
   readonly datagramPorts = new Ports<(datagram: Datagram) => void>();
   readonly localNames = new LocalNames();
   readonly heldPorts = new HeldPorts();
+  readonly breaks = new ConnectionBreaks<ConnectionEnds>();
   /** How often each machine has tried to connect. */
   readonly connects = new Map<number, number>();
   /** In the order of their opening, also those that have ended. */
@@ -181,7 +190,18 @@ export class Network {
     const name = `${source.ip}:${source.port}`;
     const { timeline } = this.#options;
     const onLoss = (): void => near.abort();
-    const request = new Flow({
+    const breaker = this.breaks.follow({ client: machine, clientPort: source.port, server: target });
+    const breaksAt = (bytes: Uint8Array, isReply: boolean): boolean => {
+      const hit = target === machine ? undefined : breaker(bytes, isReply);
+      if (hit === undefined) return false;
+      // The stream of the other direction must not end in order within a write.
+      const isOrderly = hit.isOrderly && !(isReply ? request : response).isWithinWrite;
+      for (const flow of [request, response]) flow.breakOff();
+      (isReply ? taps?.response : taps?.request)?.arrived(hit.keptBytes);
+      near.breakOff({ ...hit, isOrderly });
+      return true;
+    };
+    const request: Flow = new Flow({
       timeline,
       name: `${name}>`,
       route: { from: machine, to: target },
@@ -189,14 +209,16 @@ export class Network {
       tap: taps?.request,
       onLoss,
       onHeld: (): void => near.onHeld?.(),
+      breaksAt: (bytes) => breaksAt(bytes, false),
     });
-    const response = new Flow({
+    const response: Flow = new Flow({
       timeline,
       name: `${name}<`,
       route: { from: target, to: machine },
       link: this.#linkOf(target, machine),
       tap: taps?.response,
       onLoss,
+      breaksAt: (bytes) => breaksAt(bytes, true),
     });
     const path = Flow.pathOf(request, response);
     const traffic =

@@ -3,6 +3,7 @@
  */
 
 import { assert, type Random } from "../../../core/index.ts";
+import type { Break } from "../../../reports/host/connections/breaks.ts";
 import type { Later } from "../../../scenarios/later.ts";
 import { errno } from "../errno.ts";
 import type { Timeline } from "../timeline.ts";
@@ -373,6 +374,16 @@ export class Socket implements Channel {
   /** Resets both ends at once, after packets were lost. */
   abort(): void {
     for (const end of [this, this.#peer]) end.#setStatus(errno.ECONNRESET);
+  }
+
+  /** Ends the connection between its ends, as a proxy would. Call it on the client's end. */
+  breakOff({ bytes, keptBytes, isReply, isOrderly }: Break): void {
+    if (keptBytes > 0) (isReply ? this : this.#peer).#receive(bytes.subarray(0, keptBytes));
+    if (!isOrderly) this.abort();
+    for (const end of [this, this.#peer].filter(({ status }) => status === 0)) {
+      end.#hasEnd = true;
+      end.onReady(readable);
+    }
   }
 
   #discard(): void {

@@ -7,7 +7,7 @@ import { inspect } from "node:util";
 import { type Random, unreachable } from "../../../core/index.ts";
 import { masked } from "../../../reports/host/secrets.ts";
 import type { MessageFault, PlannedFault } from "../../../scenarios/plan/faults/faults.ts";
-import { anyClient, anyNode } from "../../../scenarios/plan/faults/messages.ts";
+import { anyClient, anyNode, fitsEnd } from "../../../scenarios/plan/faults/messages.ts";
 import { upTo } from "../../../scenarios/random-values.ts";
 import { type FaultResult, skipped } from "../../../scenarios/run/faults/fault-effect.ts";
 
@@ -35,8 +35,6 @@ interface Armed extends Required<Pick<MessageFault, "from" | "to" | "percent" | 
   report: ((result: FaultResult) => void) | undefined;
   toSkip: number;
 }
-
-const fits = (wanted: string, end: string): boolean => wanted === end || (wanted === anyNode && end !== anyClient);
 
 export class MessageFaults {
   /** In their order. */
@@ -74,7 +72,11 @@ export class MessageFaults {
     let found: Armed | undefined;
     for (const armed of this.#armed) {
       if (nowMs > armed.untilMs) this.#end(armed);
-      else if (fits(armed.from, message.from) && fits(armed.to, message.to) && (message.isRare || !armed.onlyRare)) {
+      else if (
+        fitsEnd(armed.from, message.from) &&
+        fitsEnd(armed.to, message.to) &&
+        (message.isRare || !armed.onlyRare)
+      ) {
         const isDue = armed.toSkip-- <= 0 && (armed.percent === 100 || armed.random.below(100) < armed.percent);
         if (isDue) found ??= armed;
       }

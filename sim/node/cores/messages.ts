@@ -2,7 +2,9 @@
  * Carries whole messages between cores and their clients, as datagrams on the links of the simulated network. The ends
  * are the ids of nodes, and 0 for all clients.
  */
+
 import { assert } from "../../../core/index.ts";
+import { RareMessages } from "../../../reports/host/connections/topics.ts";
 import type { TraceEvent } from "../../../scenarios/history/trace.ts";
 import { anyClient } from "../../../scenarios/plan/faults/messages.ts";
 import type { Link, Network } from "../../machine/net/network.ts";
@@ -60,17 +62,15 @@ interface Copy<Body> {
 /** A narrow link counts each message with this size. */
 const messageBytes = 200;
 const toItselfNs = 10 * nsPerUs;
-/** A type is rare if less than one of so many messages between nodes has it. */
-const rareOneIn = 8;
 const labelLengthMax = 60;
 
 export class Messages {
   readonly #parts: MessageParts;
   readonly #routes: readonly (readonly Route[])[];
-  readonly #countsOfTypes = new Map<unknown, number>();
+  /** Only those between nodes count. */
+  readonly #rare = new RareMessages();
   /** Each function delivers a message that a fault has held back, unless that has happened. */
   readonly #late = new Set<() => void>();
-  #betweenNodes = 0;
   #traced = 0;
   #hash = 0;
 
@@ -108,7 +108,7 @@ export class Messages {
     const [route, body] = [this.#routes[from]?.[to], copyOf(given)];
     assert(route !== undefined, "each two ends have a route");
     const { link } = route;
-    const isRare = from !== clientEnd && to !== clientEnd && this.#countType(typeOf(body));
+    const isRare = from !== clientEnd && to !== clientEnd && this.#rare.count(typeOf(body));
     const hit = link && this.#hitOf(route, body, isRare);
     const traceAs = trace && this.#tracerOf(route, body, isRare || hit !== undefined);
     if (hit?.fault === "loseMessage") {
@@ -175,13 +175,6 @@ export class Messages {
     };
     this.#late.add(deliver);
     this.#parts.timeline.at(atNs + hit.byMs * nsPerMs, deliver);
-  }
-
-  /** Returns whether that type is rare. */
-  #countType(type: unknown): boolean {
-    const count = 1 + (this.#countsOfTypes.get(type) ?? 0);
-    this.#countsOfTypes.set(type, count);
-    return rareOneIn * count < ++this.#betweenNodes;
   }
 
   #hitOf(route: Route, body: unknown, isRare: boolean): Hit | undefined {

@@ -37,6 +37,7 @@ const lacks: { readonly [ability: string]: string | undefined } = {
   fileCalls: undefined,
   slowLinks: "only drills and simulated etcd members have this fault",
   failpoints: "only a drill can make this fault",
+  breaks: "only the nodes of a store file have this fault",
   silence: "only drills and simulated stores have this fault",
   threadPool: "only nodes with inProcess have this fault",
   oneWayDelay: "only simulated stores and stock etcd have this fault",

@@ -2,14 +2,10 @@
  * Describes where a send of a folder's machine goes, and what it is about.
  */
 
+import { frameTypeOf, topicOf } from "../../../reports/host/connections/topics.ts";
 import type { Step } from "../../../scenarios/targets/folder/run/port.ts";
 import type { Sending } from "../../linux/sockets/socket-file.ts";
 import type { Hosts } from "./container/hosts.ts";
-
-const readBytesMax = 200;
-const headBytesMax = 2_000;
-const headerBytesMax = 8;
-const wordsMax = 5;
 
 /** A send within one machine has only a topic. */
 export function routeOf(
@@ -29,41 +25,4 @@ export function routeOf(
     ...(isWithClient && { isWithClient }),
     ...(connection && { connection }),
   };
-}
-
-/** The first words, without numbers and generated names. A TLS record, or a frame without words, has its size. */
-export function topicOf(bytes: Uint8Array): string {
-  if (isTls(bytes)) return `TLS ${bytes[0]} ${bytes.length >> 4}`;
-  const text = Buffer.from(bytes.subarray(0, headBytesMax)).toString("latin1");
-  // The end of a path, or the body, often names the operation.
-  const [, line, body = ""] = /^([A-Z]+ \S+) HTTP\/1(?:.*?\r\n\r\n(.*))?/s.exec(text) ?? [];
-  const words = line === undefined ? wordsOf(text) : [...wordsOf(line, 2 * wordsMax), ...wordsOf(body)];
-  if (words.length > 0 || !isFrame(bytes)) return words.join(" ");
-  // The size of a longer frame depends more on its values than on its operation.
-  const stepBytes = 2 ** Math.max(0, Math.floor(Math.log2(bytes.length)) - 3);
-  return `about ${bytes.length - (bytes.length % stepBytes)} bytes`;
-}
-
-const isTls = ([type = 0, major]: Uint8Array): boolean => type >= 20 && type <= 23 && major === 3;
-
-const isFrame = (bytes: Uint8Array): boolean =>
-  !isTls(bytes) && bytes.subarray(0, headerBytesMax).some((it) => it < 9 || (it > 13 && it < 32) || it > 126);
-
-/** Most protocols begin a frame with its type, or with its length and then its type. A type can have a leading zero. */
-function frameTypeOf(bytes: Uint8Array): number | undefined {
-  if (!isFrame(bytes)) return undefined;
-  const head = Buffer.from(bytes.subarray(0, headerBytesMax));
-  // A length may leave out itself, or also the type. That of HTTP/2 leaves out nine bytes.
-  const isLength = (size: number): boolean =>
-    [head.readUIntBE(0, size), head.readUIntLE(0, size)].some((value) =>
-      (size === 3 ? [4, 9] : [0, size, size + 1]).includes(bytes.length - value),
-    );
-  const at = [4, 3, 2].find((size) => size < head.length && isLength(size)) ?? 0;
-  return head[at] || head[at + 1];
-}
-
-function wordsOf(whole: string, count = wordsMax): string[] {
-  const text = whole.slice(0, readBytesMax);
-  const words = text.replace(/[\da-f-]{16,}/gi, " ").match(/\b(?:[A-Z]{2,}|[A-Za-z][a-z][A-Za-z_]+)\b/g) ?? [];
-  return words.slice(0, count);
 }

@@ -55,6 +55,7 @@ export class GuestStore extends StoreServer implements GuestServer {
   readonly budgetTerms: BudgetTerms;
   readonly snapshots: readonly Snapshot[];
   readonly absences: Absences;
+  readonly isAsked: (node: string) => boolean;
   readonly #stage: Stage;
   readonly #untested: StoreParts["untested"];
   readonly #project: Project | undefined;
@@ -69,14 +70,21 @@ export class GuestStore extends StoreServer implements GuestServer {
     const absences = new Absences(facts.absent);
     const nodes = parts.nodesOf({ stopMs: facts.limits?.stopMs, states, absences });
     const slowCallsMs: number[] = [];
+    const questions = new Map<unknown, number>();
     const timedCall: StoreCall = (method, node, args, done, late) => {
       const beganMs = timeline.nowMs;
       const timed: typeof done = (result) => {
+        questions.delete(timed);
         const tookMs = Math.ceil(timeline.nowMs - beganMs);
         if ("value" in result && tookMs > callMsOf(facts.limits)) slowCallsMs.push(tookMs);
         done(result);
       };
-      return call(method, node, args, timed, late);
+      if (method === "isLeader") questions.set(timed, node);
+      const cancel = call(method, node, args, timed, late);
+      return () => {
+        questions.delete(timed);
+        cancel();
+      };
     };
     super(facts, {
       ...{
@@ -100,6 +108,9 @@ export class GuestStore extends StoreServer implements GuestServer {
     this.#project = programs?.project ?? programs?.inProcess?.project;
     this.#readByScripts = programs?.inProcess?.host.read ?? new Map();
     this.#slowCallsMs = slowCallsMs;
+    this.isAsked = (name) => questions.values().some((node) => nodes[node]?.name === name);
+    if (plan.faults.some(({ fault }) => "point" in fault && fault.point === "rareMessage"))
+      stage.network.breaks.countTopics();
     this.nodes = nodes;
     this.snapshots = watchSnapshots(nodes, stage.nowMs);
     this.origin = { target, tested: testedOf(target, plan), startRevision: unreported };

@@ -21,7 +21,7 @@ import { runCore } from "./core-run.ts";
 import { StoreRun } from "./store-run.ts";
 import { keptScript } from "./store-script.ts";
 
-const usualProfile = profileWith("diskDamage", "operations", "clients", "silence");
+const usualProfile = profileWith("diskDamage", "operations", "clients", "silence", "breaks", "connections");
 const coreProfile = profileWith("operations", "messages");
 const randomOf = (name: string) => new SimRandom(hashName(name));
 

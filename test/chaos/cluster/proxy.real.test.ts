@@ -109,6 +109,17 @@ describe.skipIf(!hasSocketTable())("a proxy in front of a member", () => {
     expect(echo.received).toEqual(["one", "two"]);
   });
 
+  test.each([false, true])("breaks a connection within a reply, in order: %s", async (isOrderly) => {
+    const { links, echo, port } = await network();
+    const a = await dial(port);
+    links.breaks.arm({ at: { point: "reply", percent: 50, isOrderly }, fits: () => true, onBreak: () => undefined });
+    a.socket.write("three");
+    await a.closed;
+    await waitUntil(() => echo.openCount() === 0, "the end of the other half");
+    expect([echo.received, a.received]).toEqual([["three"], ["echo "]]);
+    if (isOrderly) expect(a.socket.errored).toBeNull();
+  });
+
   test("a one-way cut loses bytes in one direction only", async () => {
     const { links, echo, port } = await network();
     const a = await dial(port);

@@ -96,7 +96,7 @@ test("the clock of a member jumps only in a plan without clients, because that w
 });
 
 describe("each name in the result of a store works in its except", () => {
-  const world = profileWith("diskDamage", "operations", "clients", "silence", "threadPool");
+  const world = profileWith("diskDamage", "operations", "clients", "silence", "threadPool", "breaks", "connections");
   const facts: StoreFacts = {
     ...{ nodes: 3, ports: ["client"], promises: ["durable"], has: ["read", "write", "isLeader"] },
     ...{ operations: ["snapshot"], survivesDamage: ["cutFile"], limits: { stopMs: 1_000, silenceMs: 1_000 } },
@@ -213,7 +213,7 @@ describe("each name in the result of a folder works in its except", () => {
 
 test.each([
   [classMenu, "membership", /each change depends on the earlier ones, so plan it at a fixed time/],
-  [classMenu, "lostReply", /only the services of a test folder and the clients of etcd/],
+  [classMenu, "lateRequest", /only the services of a test folder/],
   [classMenu, "isolate", /is no kind of fault; write partition$/],
   [programMenu, "failedsync", /did you mean failedSync/],
   [storeMenu, "lostDisk", /needs etcd's API/],

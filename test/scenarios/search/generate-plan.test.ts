@@ -117,6 +117,7 @@ describe("over some seeds mixed-everything", () => {
       "wrongClock",
       "dropReply",
       "delayRequest",
+      "breakConnection",
       "failRead",
       "stall",
       "damageDisk",

@@ -112,6 +112,7 @@ test("combined runs make every fault of the table, except those that are listed 
   // generate/fault-classes.ts has the reasons.
   expect(missing).toEqual([
     "lagConnections",
+    "breakConnection",
     "dropReply",
     "delayRequest",
     "dropClient",

@@ -2,6 +2,7 @@
  * TCP between simulated machines.
  */
 import { expect, test } from "vitest";
+import type { BreakPoint } from "../../../reports/host/connections/breaks.ts";
 import type { Hazard } from "../../../scenarios/plan/hazards.ts";
 import { errno } from "../../../sim/machine/errno.ts";
 import { Network } from "../../../sim/machine/net/network.ts";
@@ -201,4 +202,57 @@ test("an open connection lags until its link heals, while a newer one works", ()
   link.heal();
   settle();
   expect(received()).toBe("old");
+});
+
+const breakAt = ({ breaks }: Network, at: BreakPoint): void =>
+  breaks.arm({ at, fits: () => true, onBreak: () => undefined });
+
+test.each([
+  [0, ""],
+  [1, "0"],
+  [50, "01234"],
+  [99, "012345678"],
+  [100, "0123456789"],
+])("a connection that breaks at %i percent of a request delivers %j, and then only a reset", (percent, kept) => {
+  const { network, client, server, settle, received } = connected("shortReads");
+  breakAt(network, { point: "request", percent, skip: 1 });
+  for (const text of ["first ", "0123456789", "later"]) client.write(Buffer.from(text));
+  settle();
+  expect(client.status).toBe(errno.ECONNRESET);
+  // The end of the stream would make the part look like a whole message.
+  client.close();
+  settle();
+  expect([received(), server.read(Buffer.alloc(1))]).toEqual([`first ${kept}`, -errno.ECONNRESET]);
+});
+
+test("a connection that is closed at a reply has delivered its request, and both ends read its end", () => {
+  const { network, client, server, settle, received } = connected();
+  breakAt(network, { point: "reply", isOrderly: true });
+  client.write(Buffer.from("request"));
+  settle();
+  server.write(Buffer.from("reply"));
+  settle();
+  expect([received(), server.read(Buffer.alloc(1)), client.read(Buffer.alloc(1))]).toEqual(["request", 0, 0]);
+});
+
+test("a break in a handshake spares the open connections, and hits only the next new one", () => {
+  const { network, client, settle } = connected();
+  breakAt(network, { point: "handshake" });
+  const sockets = [client, ...[1, 2].map(() => network.connect(1, { ip: 2, port: 80 }))];
+  for (const socket of sockets) {
+    settle();
+    socket.write(Buffer.from("hello"));
+  }
+  settle();
+  expect(sockets.map(({ status }) => status)).toEqual([0, errno.ECONNRESET, 0]);
+});
+
+test("a break at a rare message lets the frequent ones pass", () => {
+  const { network, client, settle, received } = connected();
+  network.breaks.countTopics();
+  breakAt(network, { point: "rareMessage", percent: 100 });
+  const beats = Array.from({ length: 20 }, (_, number) => `beat ${number},`);
+  for (const text of [...beats, "missing entries,", "beat 20,"]) client.write(Buffer.from(text));
+  settle();
+  expect(received()).toBe(`${beats.join("")}missing entries,`);
 });

@@ -64,6 +64,11 @@ export const networkMakers: Makers<keyof typeof networkFaults> = {
   silenceConnections: ifLinked(
     onMember((name, fault, { machines }) => machines.own.silenceConnections?.(name, fault) ?? lacking()),
   ),
+  *breakConnection(fault, { machines: { own }, log }) {
+    if (own.breakConnection === undefined) return yield* lacking();
+    yield* own.breakConnection(fault, (result) => log.record(fault, result));
+    return undefined;
+  },
   dropReply: hitConnection,
   delayRequest: hitConnection,
   dropClient: (fault, { machines, world: { server } }) =>

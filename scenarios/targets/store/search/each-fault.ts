@@ -10,6 +10,7 @@ import { someOf } from "../../../random-values.ts";
 import { isCrash } from "../../../search/generate/outages.ts";
 import { anyMember } from "../../../search/generate/swarm.ts";
 import { gets } from "../../../search/generate/workload/register.ts";
+import { oneBreakEach } from "./broken-connections.ts";
 import { hourMs, wrongClocks } from "./optional-parts.ts";
 import type { Choice } from "./parts.ts";
 import { atEachNode, type Part, type Scene, type Stage, type Step, several } from "./scene.ts";
@@ -65,6 +66,7 @@ function turnsOf(
     clockAhead: "scripted",
     clockBack: "scripted",
     dropClient: "scripted",
+    lostReply: "scripted",
     damageDisk: "scripted",
     lostMessage: "ofCores",
     lateMessage: "ofCores",
@@ -104,6 +106,7 @@ export function eachFault(stage: Stage): Choice[] {
     ...(allows(at(0).clockJump(victim, jumpMs).fault) ? [scripted(clockJumps)] : []),
     ...(allows(at(0).wrongClock(victim, hourMs).fault) ? farClocks.map(scripted) : []),
     ...(allows(at(0).dropClient("all").fault) ? [scripted(leavingClients)] : []),
+    ...oneBreakEach(stage).map(scripted),
     ...roundOf(turnsIn("silence")),
     // Several checks leave out a cluster with a damaged node.
     ...someOf(stage.random, damages, 1).map((it) => scripted((scene) => it.generate(scene, scene))),

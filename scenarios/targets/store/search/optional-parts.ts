@@ -6,6 +6,7 @@ import type { PlannedFault } from "../../../plan/faults/faults.ts";
 import { at } from "../../../plan/faults/timeline.ts";
 import { between, oneOf, upTo, withProbability } from "../../../random-values.ts";
 import { anyMember } from "../../../search/generate/swarm.ts";
+import { breakParts } from "./break-parts.ts";
 import { anyMomentMs, atEachNode, oneVictim, type Part, restartAt, type Scene, type Step, several } from "./scene.ts";
 import { writes } from "./store-load.ts";
 
@@ -21,6 +22,7 @@ export const optionalParts = {
   },
   silentConnection: { percent: 40, stepsOf: silentConnection, example: at(0).silenceConnections("n1") },
   wrongClock: { percent: 6, stepsOf: anyWrongClock, example: at(0).wrongClock("n1", hourMs) },
+  ...breakParts,
 } as const satisfies { readonly [name: string]: Part & { readonly example: PlannedFault } };
 
 /**

@@ -7,6 +7,7 @@ import type { DamageKind } from "../../../plan/faults/fault-fields.ts";
 import { type Fault, type FaultName, faultTable } from "../../../plan/faults/faults.ts";
 import { allAbilitiesOf, faultsOfInterrupt } from "../../../plan/faults/interrupt-faults.ts";
 import type { CountedKind } from "../../../plan/faults/kinds.ts";
+import { anyClient, anyNode } from "../../../plan/faults/messages.ts";
 import { at } from "../../../plan/faults/timeline.ts";
 import type { WorldProfile } from "../../../plan/profile.ts";
 import { upTo } from "../../../random-values.ts";
@@ -74,9 +75,18 @@ export function repertoireOf(store: StoreFacts, profile: WorldProfile, damaged: 
     classes: classesOf(rows, profile),
     damages: rows.flatMap(({ needs, faults }) => (needs === "diskDamage" ? faults : [])),
     operations: profile.abilities.has("operations") ? operations : [],
-    allows: (fault) => isPromised(fault, store) && allAbilitiesOf(fault).every((need) => profile.abilities.has(need)),
+    allows: (fault) => isAllowed(fault, store, profile),
   };
 }
+
+const isAllowed = (fault: Fault, store: StoreFacts, { abilities }: WorldProfile): boolean =>
+  isPromised(fault, store) && allAbilitiesOf(fault).every((need) => abilities.has(need));
+
+/** Whether some connection of the store can break in that world. */
+export const hasBreaks = (store: StoreFacts, profile: WorldProfile): boolean =>
+  [anyNode, anyClient].some((from) =>
+    isAllowed({ fault: "breakConnection", from, to: anyNode, point: "reply" }, store, profile),
+  );
 
 /** Whether the file of the store allows the fault. */
 export function isPromised(fault: Fault, store: StoreFacts): boolean {
@@ -85,6 +95,7 @@ export function isPromised(fault: Fault, store: StoreFacts): boolean {
   if (fault.fault === "interrupt") return isPromised(faultsOfInterrupt(fault, fault.target).fault, store);
   if (fault.fault === "damageDisk") return store.survivesDamage?.includes(fault.how) === true;
   if (fault.fault === "operation") return store.operations?.includes(fault.name) === true;
+  if (fault.fault === "breakConnection" && !breaksFrom(store, fault.from)) return false;
   // A power loss that is excluded becomes a kill.
   const kinds = kindsMadeBy(fault).map((kind) => (kind === "powerLoss" ? "kill" : kind));
   return fitsNodes(fault.fault, store) && kinds.every((kind) => getsKind(store, kind));
@@ -95,6 +106,7 @@ export function possibilitiesOfStore(store: StoreFacts, profile: WorldProfile): 
   const { survivesDamage = [], operations = [] } = store;
   const faults = possibleKinds(profile, (name, kind) => {
     if (excepts(store, name) || !getsKind(store, kind) || !fitsNodes(name, store)) return false;
+    if (kind === "lostReply") return hasBreaks(store, profile);
     if (kind === "damageDisk") return survivesDamage.length > 0;
     return kind !== "operation" || operations.length > 0;
   });
@@ -114,6 +126,10 @@ function fitsNodes(name: FaultName, store: StoreFacts): boolean {
   if (name === "silenceConnections") return nodes > 1 && asksForSilence(store);
   return traits.stores && (nodes > 1 || repair !== "healNetwork");
 }
+
+/** A partition also breaks the connections between nodes, and a client that leaves breaks its own. */
+const breaksFrom = (store: StoreFacts, from: string): boolean =>
+  from === anyClient ? !excepts(store, "dropClient") : canHave(store, "partition");
 
 const damages = (how: DamageKind, victim: string): FaultClass => ({
   name: `damages/${how}`,

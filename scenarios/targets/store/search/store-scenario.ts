@@ -15,6 +15,7 @@ import { merges } from "../../../workloads/workload.ts";
 import { excepts } from "../contract.ts";
 import { largestValueBytesOf } from "../data-limits.ts";
 import type { StoreFacts } from "../facts.ts";
+import { brokenConnections } from "./broken-connections.ts";
 import { contention } from "./contention.ts";
 import { coreRun } from "./core-runs.ts";
 import { eachFault } from "./each-fault.ts";
@@ -22,7 +23,7 @@ import { longOutages } from "./long-outages.ts";
 import { handovers, hasReplicas, lastingJump } from "./merging.ts";
 import type { Choice } from "./parts.ts";
 import { eachPattern } from "./patterns.ts";
-import { possibilitiesOfStore, type Repertoire, repertoireOf } from "./repertoire.ts";
+import { hasBreaks, possibilitiesOfStore, type Repertoire, repertoireOf } from "./repertoire.ts";
 import { anyChoice, failovers, inRounds, restarts, withOptionalParts } from "./rounds.ts";
 import { type Stage, several } from "./scene.ts";
 import {
@@ -59,6 +60,7 @@ const kinds = {
   eachFault: { name: "eachFault", share: 0.5, dueAtRun: 11, choicesOf: eachFault },
   longOutages: { name: "longOutages", share: 0.25, dueAtRun: 12, choicesOf: longOutages },
   eachPattern: { name: "eachPattern", share: 2, dueAtRun: 10, choicesOf: eachPattern },
+  brokenConnections: { name: "brokenConnections", share: 6, dueAtRun: 6, choicesOf: brokenConnections },
   storms: { name: "storms", share: 75, choicesOf: storms },
   core: { name: "core", share: 80, choicesOf: (stage: Stage) => coreRun(stage, false) },
   coreStorms: { name: "coreStorms", share: 20, choicesOf: (stage: Stage) => coreRun(stage, true) },
@@ -114,7 +116,9 @@ export function storeScenario(store: StoreFacts, Refusal: new (problem: string) 
  * A search of other nodes may have only a few runs, which it spends on rounds with checkpoints. Replicas that merge have no
  * elections, and need the calls of the rounds.
  */
-function usualKindOf(random: Random, store: StoreFacts, { pace }: WorldProfile) {
+function usualKindOf(random: Random, store: StoreFacts, profile: WorldProfile) {
+  const { pace } = profile;
+  if (withProbability(random.fork("breaks"), 7) && hasBreaks(store, profile)) return kinds.brokenConnections;
   if (store.nodes === 1 || excepts(store, "interrupt") || pace.awaitsRestarts) return kinds.mixed;
   const isQuick = store.inProcess === true;
   if (withProbability(random, 8))

@@ -22,6 +22,7 @@ import { SimRandom } from "../../../../sim/machine/random.ts";
 import { profileWith } from "../../../../sim/world/profile.ts";
 
 const guestProfile = profileWith("diskDamage", "operations", "clients");
+const withBreaks = profileWith(...guestProfile.abilities, "breaks", "connections");
 const facts: StoreFacts = {
   nodes: 3,
   ports: ["client"],
@@ -290,6 +291,15 @@ describe("the plans of a store", () => {
     expect(namesOf(plansOf(20, { except }))).toEqual(["dropClient", "interrupt", "pause", "stall"]);
   });
 
+  test.each([
+    ["partition", ["client"]],
+    ["dropClient", ["all"]],
+    ["lostReply", []],
+  ])("with %s in except break the connections from %j", (name, openers) => {
+    const faults = faultsOf(plansOf(20, { except: { [name]: "a reason" } }, withBreaks));
+    expect([...new Set(faults.flatMap((it) => (it.fault === "breakConnection" ? it.from : [])))]).toEqual(openers);
+  });
+
   test("have damage and operations only if the file names them, and damage one node in each run", () => {
     expect(namesOf(simulated).filter((name) => ["damageDisk", "operation"].includes(name))).toEqual([]);
     const plans = plansOf(60, { survivesDamage: ["cutFile"], operations: ["snapshot", "rejoin"] });
@@ -401,12 +411,17 @@ test.each([
   expect(new Set(patterns).size).toBe(11);
 });
 
+test.each([false, true])("with inProcess: %s, one of the first six runs is about broken connections", (inProcess) => {
+  const plans = searched(6, { inProcess }, withBreaks, 1);
+  expect(plans.filter(({ features }) => features?.includes("rounds/brokenConnections"))).toHaveLength(1);
+});
+
 test("one run has each kind of fault that the table allows a store of processes", () => {
   const rows = Object.values(faultTable).filter(
     ({ traits, needs }) => traits.stores && traits.kind !== "none" && needs !== "messages",
   );
   const asked = { operations: ["snapshot"], survivesDamage: ["cutFile"], limits: { silenceMs: 1_000 } } as const;
-  const made = faultsOf(plansOf(9, asked, profileWith(...guestProfile.abilities, "silence")).slice(8)).map((fault) => {
+  const made = faultsOf(plansOf(9, asked, profileWith(...withBreaks.abilities, "silence")).slice(8)).map((fault) => {
     const { traits, variant } = faultTable[fault.fault];
     return variant?.when(fault) ? variant.kind : traits.kind;
   });

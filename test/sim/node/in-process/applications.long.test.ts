@@ -3,13 +3,11 @@
  * It needs an npm registry.
  */
 
-import { execFileSync, spawnSync } from "node:child_process";
-import { cpSync, mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { spawnSync } from "node:child_process";
 import { join } from "node:path";
-import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { describe, expect, test } from "vitest";
 import { commandFile } from "../../../../reports/host/bundles.ts";
-import { withCertificates } from "../../../kit/build.ts";
+import { installedProject } from "../../../kit/installed-project.ts";
 import { nodePrograms } from "./lone.ts";
 
 const targets = {
@@ -20,17 +18,10 @@ const targets = {
 const automerge = "./automerge/store.mjs:faults=all";
 const powerLoss = ["--from", "./automerge/power-loss.mjs"];
 
-let cwd: string;
-beforeAll(() => {
-  cwd = mkdtempSync(join(tmpdir(), "faultline-test-"));
-  cpSync(join(import.meta.dirname, "applications"), cwd, { recursive: true });
-  const flags = ["--ignore-scripts", "--no-audit", "--prefer-offline", "--omit=optional"];
-  execFileSync("npm", ["install", ...flags], { cwd, env: withCertificates() });
-});
-afterAll(() => rmSync(cwd, { recursive: true, force: true }));
+const project = installedProject(join(import.meta.dirname, "applications"));
 
 function run(words: readonly string[], node = process.execPath) {
-  const { status, stdout, stderr } = spawnSync(node, words, { cwd, encoding: "utf8", maxBuffer: 1e8 });
+  const { status, stdout, stderr } = spawnSync(node, words, { cwd: project(), encoding: "utf8", maxBuffer: 1e8 });
   return { status, stdout, output: stdout + stderr };
 }
 

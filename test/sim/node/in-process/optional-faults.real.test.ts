@@ -1,5 +1,5 @@
 /*
- * The faults that only some store files get: late file calls, and a connection that goes silent.
+ * The faults that only some store files get: late file calls, and a connection that goes silent or breaks.
  */
 
 import { join } from "node:path";
@@ -38,6 +38,24 @@ test("a file that does not ask for silent connections gets none, and its result 
     expect.objectContaining({ name: "silenceConnections", reason: expect.stringContaining("limits.silenceMs") }),
   );
   await expect(runOf("mode=deaf,silence=unasked", [silence])).rejects.toThrow("limits.silenceMs");
+});
+
+test("a call whose connection breaks has an unknown outcome, and the history names the message", async () => {
+  const faults = [
+    at(200).breakConnection({ from: "client", to: "n2", point: "reply" }),
+    at(400).breakConnection({ from: "n2", to: "n1", point: "request", percent: 50 }),
+    at(400).breakConnection({ from: "all", to: "all", point: "handshake", skip: 1, isOrderly: true }),
+    at(400).breakConnection({ from: "n1", to: "n2", point: "reply" }),
+  ];
+  const { history, checks } = await runOf("mode=correct", faults);
+  expect(history.flatMap((it) => (it.type === "fault" && it.fault === "breakConnection" ? it.detail : []))).toEqual([
+    expect.stringMatching(/^a connection from a client to n2 is reset: ".+" from n2 is lost$/),
+    expect.stringMatching(/^a connection from n2 to n1 is reset: n1 gets only \d+ bytes of "\[/),
+    expect.stringMatching(/^a new connection from n2 to n1 is closed: /),
+    "no connection carried such a message before the faults ended",
+  ]);
+  expect(history).toContainEqual(expect.objectContaining({ type: "return", outcome: "unknown" }));
+  expect(checks.filter(({ verdict }) => verdict === "violated")).toEqual([]);
 });
 
 test("a late write lets a sync overtake it, and the run repeats", async () => {

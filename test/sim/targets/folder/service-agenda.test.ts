@@ -4,6 +4,7 @@
 
 import assert from "node:assert";
 import { expect, test } from "vitest";
+import { topicOf } from "../../../../reports/host/connections/topics.ts";
 import { countedKindOf } from "../../../../scenarios/plan/faults/counted-faults.ts";
 import { faultTable } from "../../../../scenarios/plan/faults/faults.ts";
 import { commandsIn } from "../../../../scenarios/plan/plan.ts";
@@ -22,7 +23,7 @@ import { readSettings } from "../../../../scenarios/targets/folder/settings.ts";
 import { SimRandom } from "../../../../sim/machine/random.ts";
 import { Pace } from "../../../../sim/search/folder/pace.ts";
 import { Hosts } from "../../../../sim/targets/folder/container/hosts.ts";
-import { routeOf, topicOf } from "../../../../sim/targets/folder/sends.ts";
+import { routeOf } from "../../../../sim/targets/folder/sends.ts";
 import { profileWith } from "../../../../sim/world/profile.ts";
 
 function folderOf(given: { readonly [name: string]: string } = {}, names = ["app", "db"]): TestFolder {
