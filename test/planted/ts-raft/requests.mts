@@ -5,8 +5,8 @@ export type Command = { id: string; op: "get" | "put" | "swap" | "append" | "lis
 export type Answer = string | string[] | boolean | undefined;
 
 export class Requests extends Raft {
-  /** The bug: a leader looks for a repeated request only among its committed entries. */
-  skipsUncommitted = false;
+  /** The last entry in which a leader looks for a repeated request. The bugs replace it. */
+  lastSearched = () => this.last;
   lists = new Map<string, string[]>();
   answers: Answer[] = [];
   askers: { index: number; id: string; resolve(answer: Answer): void; reject(error: Error): void }[] = [];
@@ -14,7 +14,7 @@ export class Requests extends Raft {
   idAt(index: number) { const { cmd } = this.log[index]; return cmd.op === "put" ? cmd.key : undefined; }
   request(command: Command): Promise<Answer> {
     if (this.role !== "leader") return Promise.reject(new Error("not the leader"));
-    let index = this.skipsUncommitted ? this.commit : this.last;
+    let index = this.lastSearched();
     while (index > 0 && this.idAt(index) !== command.id) index--;
     if (index === 0) {
       index = this.log.push({ term: this.term, cmd: { op: "put", key: command.id, value: JSON.stringify(command) } }) - 1;

@@ -2,6 +2,7 @@
  * The store file of service.mts. Its client repeats a request at the next node. These are the bugs:
  *
  * - repeat: a new leader does not look for a repeated request among its uncommitted entries.
+ * - twice: no leader looks for a repeated request. Unlike repeat, that also shows with calls=put.
  * - torn: a node skips a torn record, but leaves it in its log. The next recovery drops all that follows.
  * - clock: a node refuses calls until its clock is near the latest time that it has stored.
  * - chunks: a node decodes each chunk of a socket by itself.
@@ -16,7 +17,7 @@ import { connect, type Socket } from "node:net";
 import { setting, store } from "faultline";
 import type { Command } from "./requests.mts";
 
-const bug = setting("bug", ["none", "repeat", "torn", "clock", "chunks", "ascii", "skew"]);
+const bug = setting("bug", ["none", "repeat", "twice", "torn", "clock", "chunks", "ascii", "skew"]);
 const calls = setting("calls", ["swap", "put", "append"]);
 type Link = { host: string; port: number; socket?: Socket };
 

@@ -44,7 +44,8 @@ const raft = new Requests(+id, peers.length, {
   save: (state) => orExit(() => save(state)),
   load: () => state,
 }, "none");
-raft.skipsUncommitted = bug === "repeat";
+if (bug === "repeat") raft.lastSearched = () => raft.commit;
+if (bug === "twice") raft.lastSearched = () => 0;
 udp.on("message", (bytes) => raft.receive(JSON.parse(bytes.toString())));
 
 createServer((socket) => {

@@ -7,7 +7,8 @@ import { anyClient, anyNode } from "../../../plan/faults/messages.ts";
 import { at } from "../../../plan/faults/timeline.ts";
 import { between, oneOf, upTo, withProbability } from "../../../random-values.ts";
 import { type Scene, type Stage, type Step, several, snapshotsAt } from "./scene.ts";
-import { ownUpdates } from "./store-load.ts";
+import { ownUpdates, readThenWrite } from "./store-load.ts";
+import type { Volley } from "./volleys.ts";
 
 export type Point = FaultOf<"breakConnection">["point"];
 
@@ -58,8 +59,23 @@ function lostAnswers(scene: Scene): Step[] {
   const leadMs = upTo(random, 128, 16);
   const lost = (ms: number) => several(upTo(random, 3), () => ({ ...lostReplyTo(anyClient), atMs: ms }));
   return momentsMs(fromMs - leadMs, scene).flatMap((ms) => [
-    { fromMs: ms - 64, untilMs: ms + 1, calls: 2, sources: [ownUpdates(1)], firstAt: "leader" },
+    ...(scene.watchesPuts
+      ? watchedPut(ms + 1, { firstAt: "leader" })
+      : [{ fromMs: ms - 64, untilMs: ms + 1, calls: 2, sources: [ownUpdates(1)], firstAt: "leader" } as const]),
     ...lost(ms),
     ...snapshotsAt(scene, withProbability(random, 50) ? members : [], ms + (leadMs >> 1)),
   ]);
+}
+
+/**
+ * A put that runs twice shows only if a read sees its value, another put replaces it, and a later read sees it again. So
+ * other clients read and replace its key, after pauses like those between retries. The final read is the last one.
+ */
+export function watchedPut(ms: number, where: Pick<Volley, "home" | "firstAt">): Volley[] {
+  const pair = { ...where, calls: 2, sources: [readThenWrite(`r${ms}`)] };
+  return [
+    // Its read opens the connection before the fault.
+    { ...pair, fromMs: ms - 64, untilMs: ms },
+    ...[16, 64, 320].map((afterMs) => ({ ...pair, fromMs: ms + afterMs })),
+  ];
 }

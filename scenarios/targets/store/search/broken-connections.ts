@@ -7,7 +7,7 @@ import { anyClient, anyNode } from "../../../plan/faults/messages.ts";
 import { oneOf, someOf, upTo } from "../../../random-values.ts";
 import { anyMember } from "../../../search/generate/swarm.ts";
 import { gets } from "../../../search/generate/workload/register.ts";
-import { breakAt, lostReplyTo, type Point } from "./break-parts.ts";
+import { breakAt, lostReplyTo, type Point, watchedPut } from "./break-parts.ts";
 import type { Choice } from "./parts.ts";
 import { type Scene, type Stage, type Step, several } from "./scene.ts";
 import { newKeys, writes } from "./store-load.ts";
@@ -61,7 +61,9 @@ function inTurns(openers: readonly string[], scene: Scene): Step[] {
     return [
       breakAt(fromMs, { from, point }, scene),
       ...several(oneOf(random, [0, 0, 1, 2]), () => breakAt(fromMs, { from, point: "handshake" }, scene)),
-      { fromMs: fromMs + 1, calls: 3, sources: load, home },
+      ...(scene.watchesPuts && turn % 2 === 0
+        ? watchedPut(fromMs + 1, { home })
+        : [{ fromMs: fromMs + 1, calls: 3, sources: load, home }]),
       { fromMs: fromMs + upTo(random, 64, 2), untilMs: fromMs + (turnMs >> 1), calls: 2, sources: [newKeys(1)], home },
       { waitsUntilMs: fromMs + turnMs },
     ];

@@ -8,10 +8,10 @@ import { at } from "../../../plan/faults/timeline.ts";
 import type { GenerationContext } from "../../../plan/scenario.ts";
 import { oneOf, someOf, upTo, withProbability } from "../../../random-values.ts";
 import { anyMember } from "../../../search/generate/swarm.ts";
-import { type OperationSource, uniqueValue } from "../../../search/generate/workload/source.ts";
 import { merges, type Offer } from "../../../workloads/workload.ts";
 import { jumpMs } from "./each-fault.ts";
 import { type Stage, several } from "./scene.ts";
+import { readThenWrite } from "./store-load.ts";
 import type { Volley } from "./volleys.ts";
 
 /** Whether each node takes writes by itself, and merges them later. */
@@ -63,15 +63,3 @@ export function handovers(context: GenerationContext, unitMs: number): Volley[] 
       });
     });
 }
-
-const readThenWrite = (key: string, deletes: boolean): OperationSource => ({
-  name: "handovers",
-  weight: 1,
-  begin() {
-    let calls = 0;
-    return (call) => {
-      if (calls++ === 0) return { op: "range", key };
-      return deletes ? { op: "deleteRange", key } : { op: "put", key, value: uniqueValue(call) };
-    };
-  },
-});

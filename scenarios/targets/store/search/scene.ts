@@ -26,6 +26,8 @@ export interface Stage extends GenerationContext, Repertoire {
   readonly knowsLeader: boolean;
   /** It has `compareAndSet`. */
   readonly canCompare: boolean;
+  /** Only its reads can show that a write of a key has run twice. */
+  readonly watchesPuts: boolean;
 }
 
 /** One round. Its episode is the time of its outage. */

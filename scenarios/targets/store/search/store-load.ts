@@ -112,8 +112,21 @@ export const ownUpdates = (weight: number): OperationSource => ({
   },
 });
 
+/** Reads that key, and then writes or deletes it. */
+export const readThenWrite = (key: string, isDelete = false): OperationSource => ({
+  name: "readThenWrite",
+  weight: 1,
+  begin() {
+    let calls = 0;
+    return (call) => {
+      if (calls++ === 0) return { op: "range", key };
+      return isDelete ? { op: "deleteRange", key } : { op: "put", key, value: uniqueValue(call) };
+    };
+  },
+});
+
 /** Reads a key, and then replaces the value that it has read. */
-export const updates = (weight: number): OperationSource => ({
+const updates = (weight: number): OperationSource => ({
   name: "updates",
   weight,
   begin({ keys }) {

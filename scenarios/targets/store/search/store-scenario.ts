@@ -34,7 +34,6 @@ import {
   newKeys,
   ownUpdates,
   storeLoad,
-  updates,
   writes,
 } from "./store-load.ts";
 import { storms } from "./storms.ts";
@@ -171,6 +170,7 @@ function variantOf(
     valueBytesMax: largestValueBytesOf(store),
     knowsLeader: store.has.includes("isLeader"),
     canCompare: store.has.includes("compareAndSet"),
+    watchesPuts: !store.has.includes("compareAndSet") && store.promises.includes("linearizable-reads"),
   };
   const own = turn.choicesOf(stage);
   const plain = own.length > 0 ? own : anyChoices(stage);
@@ -178,27 +178,15 @@ function variantOf(
   const isOpen = ["mixed", "storms", "restarts"].includes(turn.name);
   const choices = isOpen ? withOptionalParts(plain, stage) : plain;
   const { faults, volleys, untilMs } = inRounds(choices, stage, openingMs);
-  const watchers = isOpen || store.isCore ? watchersOf(stage, store, untilMs) : [];
   return {
     ...(settings.length > 0 && { settings: Object.fromEntries(settings) }),
     link: stage.link,
     faults: [...faults, ...(hasReplicas(store) ? lastingJump(stage, faults) : [])],
-    workload: workloadOf([...volleys, ...watchers], shape, store, turn.name !== "storms" && !store.isCore),
+    workload: workloadOf(volleys, shape, store, turn.name !== "storms" && !store.isCore),
     features: [`rounds/${turn.name}`, ...new Set(choices.flatMap(featuresOf))],
     audits: auditsOf(random.fork("audits"), profile, store, turn.name).filter((name) => !excepts(store, name)),
     durationMs: { sim: untilMs, real: untilMs },
   };
-}
-
-/**
- * A put that runs twice shows only if a read sees its value, another put replaces it, and a second read sees it again. So
- * in some runs of a store that cannot compare, one client reads and replaces the first shared key throughout.
- */
-function watchersOf({ random, canCompare, unitMs }: Stage, store: StoreFacts, untilMs: number): Volley[] {
-  const isNeeded = !canCompare && store.promises.includes("linearizable-reads");
-  if (!isNeeded || !withProbability(random.fork("watchers"), 33)) return [];
-  const calls = 2 * Math.min(100, Math.ceil((2 * untilMs) / unitMs));
-  return [{ fromMs: openingMs, untilMs, calls, inPairs: true, keys: 1, sources: [updates(1)], waitsMs: unitMs }];
 }
 
 const featuresOf = ({ pattern, parts }: Choice): string[] => [

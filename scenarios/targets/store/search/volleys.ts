@@ -15,8 +15,6 @@ export interface Volley {
   /** The time of the last call; the others are spread evenly. Absent: each follows the answer to the last. */
   readonly untilMs?: number;
   readonly calls: number;
-  /** Each second call follows the answer to the last at once. */
-  readonly inPairs?: true;
   readonly sources: readonly OperationSource[];
   /** It uses only so many of the shared keys. Absent: all. */
   readonly keys?: number;
@@ -63,8 +61,7 @@ export function clientsOf(
       ...(firstAt && { firstAt }),
       ...(volley.followsClaim && { followsClaim: volley.followsClaim }),
       calls: Array.from({ length: calls }).flatMap((_, step) => {
-        const turn = volley.inPairs ? step - (step % 2) : step;
-        const atMs = Math.max(0, fromMs + Math.floor((turn * (untilMs - fromMs)) / Math.max(1, calls - 1)));
+        const atMs = Math.max(0, fromMs + Math.floor((step * (untilMs - fromMs)) / Math.max(1, calls - 1)));
         const operation = generators[positionOf(weights, random.below(total))]?.({ callId: ++lastId, random });
         return operation === undefined ? [] : { id: lastId, atMs, operation: padded(operation, valueBytes) };
       }),

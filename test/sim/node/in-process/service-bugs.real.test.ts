@@ -21,6 +21,7 @@ const splitsLetters = (plan: Plan): boolean =>
 
 test.for<[string, string, (plan: Plan) => boolean, RegExp]>([
   ["repeat", "none", isOf("storms"), /linearizable/],
+  ["twice,calls=put", "none,calls=put", isOf("brokenConnections"), /linearizable/],
   ["torn", "none", isOf("restarts"), /durable.*is lost/],
   ["clock", "skew", isOf("eachFault"), /progress/],
   ["chunks", "none", splitsLetters, /wide1000, damaged after/],
