@@ -2,6 +2,8 @@
  * The limit of a search or of shrinking. A limit in runs gives the same result on every machine; one in time does not.
  */
 
+import { type AnyPlan, isGuestPlan } from "../../scenarios/plan/any-plan.ts";
+import { storeIn } from "../../scenarios/plan/plan.ts";
 import { hasExceededBudget } from "../../scenarios/run/budget/excess.ts";
 import type { RunResult } from "../../scenarios/verdict/run-result.ts";
 import { amountText } from "../host/html.ts";
@@ -37,8 +39,10 @@ const runawayEffort = 15_000;
  * The cost of a run on a Go server, from counts that are the same on every machine. On etcd, a unit is about a millisecond
  * of CPU time.
  */
-export function effortOf({ checks, history, operations, events = 0 }: Omit<RunResult, "plan">): number {
+export function effortOf({ plan, checks, history, operations, events = 0 }: RunResult<AnyPlan>): number {
   if (hasExceededBudget({ checks })) return runawayEffort;
+  // A core starts no process, and its calls pass no socket.
+  if (isGuestPlan(plan) && storeIn(plan)?.isCore) return 5 + operations / 10 + events / 200;
   // The history lacks the calls and restarts of exercises.
   if (checks.some(({ name }) => name === "exercises")) return 100 + events / 10;
   const starts = history.filter((it) => it.type === "life" && it.event === "started").length;

@@ -7,7 +7,7 @@
 
 import type { Random } from "../../core/index.ts";
 import { findsHangs } from "../../scenarios/check/verdict.ts";
-import type { Fault, FaultOf } from "../../scenarios/plan/faults/faults.ts";
+import type { Fault, FaultOf, PlannedFault } from "../../scenarios/plan/faults/faults.ts";
 import { isMessageFault } from "../../scenarios/plan/faults/faults.ts";
 import { type Plan, type PlannedStore, storeIn } from "../../scenarios/plan/plan.ts";
 import { roundsOf } from "../../scenarios/plan/rounds.ts";
@@ -26,6 +26,7 @@ import {
   shortenValues,
   simplifyCalls,
   simplifyLinks,
+  sizeOf,
 } from "../../scenarios/search/shrink/shrink-plan.ts";
 import type { Attempts, SmallestPlan } from "../../scenarios/search/shrink/smallest-plan.ts";
 import { storeCuts } from "../../scenarios/search/shrink/store-cuts.ts";
@@ -88,7 +89,7 @@ class GuestShrinking {
 
   *attempts(): Attempts<Plan> {
     const smallest = this.#smallest;
-    yield* singleMessages(smallest, this.#failedRun().messageHits, this.#failure);
+    yield* this.#singleMessages();
     const best = new BestCuts(smallest, this.#cuts, this.#random);
     yield* smallest.repeat(
       () => best.attempts(),
@@ -101,6 +102,26 @@ class GuestShrinking {
     const { asksSeldom, ...asking } = smallest.plan;
     if (asksSeldom) yield* smallest.offer(asking, rescheduled(asking, this.#random));
     yield* smallest.repeat(simplifyLinks, dropHazards, resetOptions, shortenValues, simplifyCalls);
+  }
+
+  /**
+   * Replaces the faults that hit a share of the messages by one fault for each hit, which gives the same run. The other cuts
+   * come first, because a changed schedule sends other messages, and a fault of one message then misses.
+   */
+  *#singleMessages(): Attempts<Plan> {
+    const smallest = this.#smallest;
+    if (!hitsShareOfMessages(smallest.plan)) return;
+    const withHits = (hits: readonly PlannedFault[]): Plan | undefined => {
+      const faults = [...smallest.plan.faults.filter(({ fault }) => !isMessageFault(fault)), ...hits];
+      const plan = { ...smallest.plan, faults: faults.toSorted((a, b) => a.atMs - b.atMs) };
+      return sizeOf(plan) <= sizeOf(this.#found) ? plan : undefined;
+    };
+    if (yield* smallest.offer(withHits([]))) return;
+    yield* new BestCuts(smallest, this.#cuts, this.#random).attempts();
+    const { messageHits: hits = [] } = this.#failedRun();
+    const { shownMs = Infinity } = this.#failure();
+    if (hitsShareOfMessages(smallest.plan))
+      yield* smallest.offer(withHits(hits.filter(({ atMs }) => atMs <= shownMs)), withHits(hits));
   }
 
   /** Undefined: the violation needs the inspection after the plan. */
@@ -153,21 +174,8 @@ class GuestShrinking {
   }
 }
 
-/** Replaces the faults that hit a share of the messages by one fault for each hit, which gives the same run. */
-function* singleMessages(
-  smallest: SmallestPlan<Plan>,
-  hits: RunResult["messageHits"],
-  failure: () => Failure,
-): Attempts<Plan> {
-  const { plan } = smallest;
-  if (hits === undefined || !plan.faults.some(({ fault }) => "forMs" in fault && isMessageFault(fault))) return;
-  const { shownMs = Infinity } = failure();
-  const withHits = (kept: typeof hits): Plan => {
-    const faults = [...plan.faults.filter(({ fault }) => !isMessageFault(fault)), ...kept];
-    return { ...plan, faults: faults.toSorted((a, b) => a.atMs - b.atMs) };
-  };
-  yield* smallest.offer(withHits([]), withHits(hits.filter(({ atMs }) => atMs <= shownMs)), withHits(hits));
-}
+const hitsShareOfMessages = ({ faults }: Plan): boolean =>
+  faults.some(({ fault }) => "forMs" in fault && isMessageFault(fault));
 
 function* promptInterrupts(smallest: SmallestPlan<Plan>, failure: () => Failure): Attempts<Plan> {
   for (const position of smallest.plan.faults.keys()) {
