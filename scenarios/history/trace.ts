@@ -48,7 +48,7 @@ export interface TraceEvent {
 }
 
 /** The role and term of a member in its own view. A term of 0 is unknown. */
-export type Belief = Pick<RoleEvent, "role" | "term">;
+export type Belief = Pick<RoleEvent, "role" | "term" | "isLogged">;
 
 /** One member at one moment of a replay. Members are named as in the plan. */
 export interface MemberSnapshot {

@@ -186,7 +186,7 @@ export async function chooseCampaign(names: readonly string[], flags: CampaignFl
       configWith: (tried) => configOf({ ...selection, guest: tried }, flags),
       blob: flags.blob ?? join(flags.out ?? defaultOut, shardFileOf(shard)),
     },
-    shrinking: shrinkLimitsOf(flags, isOfGuest),
+    shrinking: shrinkLimitsOf(flags, guest),
   };
 }
 
@@ -243,11 +243,11 @@ function checkCombination(scenarios: readonly string[], flags: CampaignFlags): v
 /** A job of a campaign with known failures has a time limit, so there --shrink-s limits the sum. */
 export function shrinkLimitsOf(
   flags: Pick<CampaignFlags, "shrink" | "shrinkS" | "shrinkRuns" | "known" | "drills">,
-  isOfGuest = false,
+  guest?: GuestTarget,
 ): Campaign["shrinking"] {
   const { shrink, shrinkS: seconds, shrinkRuns: runs, known, drills } = flags;
   if (shrink === false) return { cause: noBudget, totalMs: 0, drills: 0 };
-  const cause = budgetOf(known === undefined ? { seconds, runs } : { runs }) ?? defaultShrinking(isOfGuest);
+  const cause = budgetOf(known === undefined ? { seconds, runs } : { runs }) ?? defaultShrinking(guest);
   if (known === undefined) return { cause, totalMs: Infinity, drills: drills ?? drillsDefault };
   return { cause, totalMs: budgetOf({ seconds, runs })?.ms ?? knownShrinkSDefault * 1_000, drills: drills ?? 0 };
 }

@@ -17,10 +17,13 @@ import { withAbortSignal } from "../../reports/host/abort-signal.ts";
 import { faultlineLine } from "../../reports/host/command-line.ts";
 import { countText } from "../../reports/host/html.ts";
 import { type CutRun, marginSOf, TimeLimit, timeLimitOf } from "../../reports/host/time-limit.ts";
-import { traitsOfTarget } from "../../scenarios/plan/plan.ts";
+import { runCompleteCheck } from "../../scenarios/check/verdict.ts";
+import { type AnyPlan, isGuestPlan } from "../../scenarios/plan/any-plan.ts";
+import { storeIn, traitsOfTarget } from "../../scenarios/plan/plan.ts";
 import type { ScopeName } from "../../scenarios/plan/step-plan.ts";
 import { hangsBusily, hasExceededBudget } from "../../scenarios/run/budget/excess.ts";
 import { sufficientRuns } from "../../scenarios/verdict/account.ts";
+import type { RunResult } from "../../scenarios/verdict/run-result.ts";
 import { scopes } from "../scopes/scopes.ts";
 import { CoverageCounter } from "../search/coverage-counter.ts";
 import { FailureExchange } from "../search/failure-exchange.ts";
@@ -218,9 +221,9 @@ class Simulation {
     for await (const finished of this.#pool.run(firstRuns(search.batches, options.budget.runs), sink.isOver)) {
       search.learn?.(finished);
       if ((await this.#add(finished, sink)) && !options.keepsGoing) break;
-      runaways = hasExceededBudget(finished.result) ? runaways + 1 : 0;
+      runaways = isRunaway(finished.result) ? runaways + 1 : 0;
       if (runaways === runawaysMax) {
-        tellEnd(`${runawaysMax} runs in a row have exceeded a budget`);
+        tellEnd(`${runawaysMax} runs in a row have exceeded a budget or a limit of CPU time`);
         break;
       }
     }
@@ -283,6 +286,10 @@ const shardOf = ({ configWith, ...shard }: NonNullable<Campaign["shard"]>, guest
 
 /** A search ends after this many runs in a row exceed a budget. They are costly, and it can no longer hold. */
 const runawaysMax = 2;
+/** A run of a user's core stays incomplete only if a callback loops. */
+const isRunaway = ({ plan, checks }: RunResult<AnyPlan | undefined>): boolean =>
+  hasExceededBudget({ checks }) ||
+  (isGuestPlan(plan) && storeIn(plan)?.isCore === true && checks.some(({ name }) => name === runCompleteCheck));
 const tellEnd = (reason: string): void => void process.stderr.write(`the search ends early, because ${reason}\n`);
 
 /** A folder needs all its points. */

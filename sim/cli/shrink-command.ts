@@ -121,7 +121,11 @@ async function shrink(path: string, flags: Flags): Promise<number> {
   const earlier = isRepeated && sizeBefore !== undefined ? await planAt(file, flags) : undefined;
   const from = earlier && showingCauseOf(failed, await scopeOf(earlier).run(earlier, mode));
   const budget = budgetOf({ seconds: flags.shrinkS, runs: flags.shrinkRuns });
-  const how = { mode, budget: budget ?? defaultShrinking(isGuestPlan(plan), secondsDefault), progress };
+  const how = {
+    mode,
+    budget: budget ?? defaultShrinking(isGuestPlan(plan) ? plan.target : undefined, secondsDefault),
+    progress,
+  };
   const { shrunk, tries, isInterrupted } = await withAbortSignal(async (signal) => ({
     ...(await shrunkRunOf(failed, file, { ...how, signal }, from)),
     isInterrupted: signal.aborted,

@@ -13,6 +13,7 @@ import { unlessInterrupted, unlessTimeIsUp } from "../../reports/host/interrupti
 import { replaceTextFile } from "../../reports/host/output.ts";
 import { simulatorScript } from "../../reports/page/scripts.ts";
 import { type AnyPlan, isGuestPlan } from "../../scenarios/plan/any-plan.ts";
+import type { PlannedTarget } from "../../scenarios/plan/plan.ts";
 import { budgetsCheck, hangsBusily } from "../../scenarios/run/budget/excess.ts";
 import { withOverrun } from "../../scenarios/targets/store/limits.ts";
 import type { RunResult } from "../../scenarios/verdict/run-result.ts";
@@ -31,10 +32,15 @@ export const guestShrinkRunsDefault = 400;
 /** A run of a large plan costs thirty times as much as one of a small plan, so it gets fewer. */
 const guestShrinkEffort = 90_000;
 
-export const defaultShrinking = (isOfGuest: boolean, coreS = shrinkSDefault): Budget =>
-  isOfGuest
-    ? { ms: Infinity, runs: guestShrinkRunsDefault, effort: guestShrinkEffort }
-    : { ms: coreS * 1_000, runs: Infinity };
+/** The runs of a user's core are cheap, and its rare failures survive only few cuts. */
+const coreShrinkRuns = 1_500;
+
+/** @param guest undefined for Faultline's own core, which gets `ownS` */
+export function defaultShrinking(guest: GuestTarget | PlannedTarget | undefined, ownS = shrinkSDefault): Budget {
+  if (guest === undefined) return { ms: ownS * 1_000, runs: Infinity };
+  const runs = guest.kind === "store" && guest.store.isCore ? coreShrinkRuns : guestShrinkRunsDefault;
+  return { ms: Infinity, runs, effort: guestShrinkEffort };
+}
 
 /** The command that runs the plan at this path in the same mode. */
 export const replayLine = (path: string, mode: RunMode, target?: string): string =>

@@ -44,7 +44,8 @@ export function electionSteps(history: readonly HistoryEvent[], { toMs, members,
     const key = term > 0 ? `${term}` : `${member} ${atMs}`;
     // Only a store has no terms. Of etcd, the term 0 marks a doubtful answer.
     if (!isNew || steps.has(key) || (term === 0 && meta?.startRevision !== unreported)) continue;
-    const step = isOfPoll ? polledStep(event, sinceMs, trace) : { atMs, text: `becomes the leader of term ${term}` };
+    const text = `becomes the leader${term > 0 ? ` of term ${term}` : ""}`;
+    const step = isOfPoll ? polledStep(event, sinceMs, trace) : { atMs, text };
     const mayBeEarlier = isOfPoll && step.atMs === atMs && members.includes(member) && atMs <= toMs + pollLagMsMax;
     if (step.atMs <= toMs || mayBeEarlier)
       steps.set(key, { ...step, text: `${titleOf(member)} ${step.text}`, kind: "member", actor: member });

@@ -131,7 +131,7 @@ function conditionsOf({ store, names, key = probeKey }: Wait, mark: string): Con
     ...(store.readsAt === "leader" || called.length === 1 ? [] : reads.flatMap((read) => atEach({ ...read, hint }))),
     ...probes.writes.map((write) => ({ ...write, nodes: called })),
     ...reads,
-    { ...atOne("isLeader"), ifFalse: "isLeader returns false for each node" },
+    { ...atOne("isLeader"), ifFalse: "isLeader returns false for each node; leave it out if they have no leader" },
   ];
   return conditions.filter(({ method }) => method === "connect" || store.has.some((each) => each === method));
 }

@@ -29,6 +29,8 @@ export interface Hit {
 /** A fault that waits for messages. Each message checks these fields, so they are copied into objects of one shape. */
 interface Armed extends Required<Pick<MessageFault, "from" | "to" | "percent" | "onlyRare">> {
   readonly fault: MessageFault;
+  /** A message at this very time may come before or after the fault, so the fault never hits it. */
+  readonly fromMs: number;
   readonly untilMs: number;
   readonly random: Random;
   /** Undefined once it has its result. */
@@ -36,16 +38,19 @@ interface Armed extends Required<Pick<MessageFault, "from" | "to" | "percent" | 
   toSkip: number;
 }
 
+/** The last whole millisecond before that time. A fault at that millisecond can hit a message of that time. */
+export const millisecondOf = (atMs: number): number => Math.ceil(atMs) - 1;
+
 export class MessageFaults {
   /** In their order. */
   readonly hits: PlannedFault[] = [];
-  readonly #random: Random;
+  readonly #streamOf: (name: string) => Random;
   readonly #nowMs: () => number;
   #armed: Armed[] = [];
 
   /** @param nowMs the time of the history */
-  constructor(random: Random, nowMs: () => number) {
-    this.#random = random;
+  constructor(streamOf: (name: string) => Random, nowMs: () => number) {
+    this.#streamOf = streamOf;
     this.#nowMs = nowMs;
   }
 
@@ -56,10 +61,20 @@ export class MessageFaults {
   /** @param report gets the result at the first hit, or when the fault ends without one */
   arm(fault: MessageFault, report: (result: FaultResult) => void): void {
     const nowMs = this.#nowMs();
-    const random =
-      fault.forMs === undefined ? this.#random : this.#random.fork(`${fault.fault}/${fault.from}/${nowMs}`);
+    const random = this.#streamOf(`${fault.fault}/${fault.from}/${fault.to}/${fault.onlyRare}`);
     const { from, to, percent = 100, onlyRare = false, forMs = Infinity, skip: toSkip = 0 } = fault;
-    this.#armed.push({ fault, from, to, percent, onlyRare, untilMs: nowMs + forMs, random, report, toSkip });
+    this.#armed.push({
+      fault,
+      from,
+      to,
+      percent,
+      onlyRare,
+      fromMs: nowMs,
+      untilMs: nowMs + forMs,
+      random,
+      report,
+      toSkip,
+    });
   }
 
   /** Ends all faults. */
@@ -73,6 +88,7 @@ export class MessageFaults {
     for (const armed of this.#armed) {
       if (nowMs > armed.untilMs) this.#end(armed);
       else if (
+        nowMs > armed.fromMs &&
         fitsEnd(armed.from, message.from) &&
         fitsEnd(armed.to, message.to) &&
         (message.isRare || !armed.onlyRare)
@@ -92,7 +108,7 @@ export class MessageFaults {
     const ends = { from, to, ...(position > 0 && { skip: position }) };
     const single =
       fault.fault === "loseMessage" ? { fault: fault.fault, ...ends } : { fault: fault.fault, ...ends, byMs };
-    this.hits.push({ atMs: Math.floor(nowMs), fault: single });
+    this.hits.push({ atMs: millisecondOf(nowMs), fault: single });
     armed.report?.({
       members: [from, to].filter((end) => end !== anyClient),
       detail: isSingle ? `${subjectOf(message)} ${fateOf(single)}` : seriesText(fault),

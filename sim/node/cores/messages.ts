@@ -11,7 +11,7 @@ import type { Link, Network } from "../../machine/net/network.ts";
 import { combine32 } from "../../machine/random.ts";
 import { nsPerMs, nsPerUs, type Timeline } from "../../machine/timeline.ts";
 import { copyOf } from "./copy.ts";
-import { type Hit, type MessageFaults, textOf } from "./message-faults.ts";
+import { type Hit, type MessageFaults, millisecondOf, textOf } from "./message-faults.ts";
 
 export const clientEnd = 0;
 
@@ -180,7 +180,7 @@ export class Messages {
   #hitOf(route: Route, body: unknown, isRare: boolean): Hit | undefined {
     const { faults, nowMs } = this.#parts;
     const atMs = nowMs();
-    const ms = Math.floor(atMs);
+    const ms = millisecondOf(atMs);
     route.inLastMs = ms === route.lastMs ? route.inLastMs + 1 : 0;
     route.lastMs = ms;
     if (faults.isIdle) return undefined;

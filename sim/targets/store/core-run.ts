@@ -6,11 +6,13 @@ import { url as inspectorUrl } from "node:inspector";
 import { assert } from "../../../core/index.ts";
 import { startWatchdog, type TimeLimitError } from "../../../reports/host/cpu-limit/cpu-limit.ts";
 import { type Plan, storeIn } from "../../../scenarios/plan/plan.ts";
+import { describeValue } from "../../../scenarios/shape.ts";
 import { exceptsKind } from "../../../scenarios/targets/store/contract.ts";
 import type { Core } from "../../../scenarios/targets/store/core.ts";
 import { errorOf, errorText, strayErrorOf } from "../../../scenarios/targets/store/store-error.ts";
 import { withBaseline } from "../../../scenarios/targets/store/trial/baseline.ts";
 import { Clock } from "../../machine/clock.ts";
+import { windowed } from "../../machine/windowed-random.ts";
 import { MessageFaults } from "../../node/cores/message-faults.ts";
 import { Messages } from "../../node/cores/messages.ts";
 import type { CoreProcess } from "../../node/cores/process.ts";
@@ -87,7 +89,7 @@ class CoreCluster {
       pauseForBreakpoints();
     }
     const facts = withBaseline(stored.facts, storeIn(plan)?.baseline);
-    const faults = new MessageFaults(stage.random.fork("messages"), stage.nowMs);
+    const faults = new MessageFaults((name) => windowed(stage.random.fork(name), stage), stage.nowMs);
     const messages = this.#messagesOf(faults, exceptsKind(facts, "lateMessage"));
     const surroundings = { stage, file: script, world: () => file.world, fail: file.fail, guard: parts.options.guard };
     const states = observedStatesOf(store, surroundings, this.#observation);
@@ -172,13 +174,15 @@ class CoreCluster {
 
   #noteRole(core: Core, process: CoreProcess, position: number): void {
     if (process.started === undefined || process.hasEnded) return;
-    let leads = false;
+    let leads: unknown;
     try {
-      leads = core.isLeader?.(process.started.node) === true;
+      leads = core.isLeader?.(process.started.node) ?? false;
+      if (typeof leads !== "boolean")
+        throw new TypeError(`it returns ${describeValue(leads)}; return true or false, without a promise`);
     } catch (thrown) {
       this.#parts.file.fail(errorText(errorOf("core.isLeader", thrown), this.#parts.store.script));
     }
-    this.server.noteRole(position, leads);
+    this.server.noteRole(position, leads === true);
   }
 
   /** A long computation proves no bug, so the run gets no verdict. */

@@ -30,11 +30,11 @@ export class Roles {
     return leads;
   }
 
-  /** Returns whether that is news. */
-  note(node: GuestNode, leads: boolean): boolean {
+  /** Returns whether that is news. @param isExact the role has begun just now */
+  note(node: GuestNode, leads: boolean, isExact = false): boolean {
     if (node.process === undefined || this.#answers.get(node.process) === leads) return false;
     this.#answers.set(node.process, leads);
-    node.believe({ role: leads ? "leader" : "follower", term: 0 });
+    node.believe({ role: leads ? "leader" : "follower", term: 0, ...(isExact && { isLogged: true }) });
     // A store tells no terms, and a deposed leader may not know its successor yet. So faults hit the newest claim.
     if (leads)
       for (const other of this.#nodes) if (other !== node && other.belief?.role === "leader") other.belief = undefined;

@@ -159,7 +159,8 @@ export class GuestStore extends StoreServer implements GuestServer {
 
   noteRole(position: number, leads: boolean): void {
     const node = this.nodes[position];
-    if (node !== undefined && this.#roles.note(node, leads) && leads) this.#stage.notice(node.name, "leaderElected");
+    if (node !== undefined && this.#roles.note(node, leads, true) && leads)
+      this.#stage.notice(node.name, "leaderElected");
   }
 
   /** Also records the role when a check asks for it. Shrinking needs to know the leader at the beginning of a round. */

@@ -244,7 +244,7 @@ test.each([
 });
 
 test("the default budget allows many cheap runs, but few costly ones", () => {
-  const mayGoOn = spending(defaultShrinking(true));
+  const mayGoOn = spending(defaultShrinking({ kind: "etcd", builds: [] }));
   expect([mayGoOn(300, 30_000), mayGoOn(30, 100_000)]).toEqual([true, false]);
 });
 

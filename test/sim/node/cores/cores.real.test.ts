@@ -211,6 +211,11 @@ describe("a core", () => {
     expect(runWith(storeWith(code, fields), restart)).toMatchObject({ status: 2, text: expect.stringMatching(words) });
   });
 
+  test("is refused with an isLeader that returns a promise", () => {
+    const store = storeWith("").replace("receive: (", "isLeader: async () => true, receive: (");
+    expect(runWith(store)).toMatchObject({ status: 2, text: expect.stringMatching(/isLeader: .*true or false/) });
+  });
+
   test("shows its state to invariants", () => {
     const store = storeWith("", "invariants: { small: (nodes) => nodes.every(({ state }) => state.size < 2) },");
     const observed = store.replace("receive: (", "observe: ({ values }) => ({ size: values.size }), receive: (");
