@@ -10,8 +10,9 @@ import { oneOf, someOf, upTo, withProbability } from "../../../random-values.ts"
 import { anyMember } from "../../../search/generate/swarm.ts";
 import { merges, type Offer } from "../../../workloads/workload.ts";
 import { jumpMs } from "./each-fault.ts";
-import { type Stage, several } from "./scene.ts";
-import { readThenWrite } from "./store-load.ts";
+import type { Choice } from "./parts.ts";
+import { away, type Scene, type Stage, type Step, several } from "./scene.ts";
+import { newKeys, readThenWrite } from "./store-load.ts";
 import type { Volley } from "./volleys.ts";
 
 /** Whether each node takes writes by itself, and merges them later. */
@@ -30,6 +31,27 @@ export function lastingJump(stage: Stage, faults: readonly PlannedFault[]): Plan
   )
     .map(({ atMs }) => at(atMs).clockJump(anyMember({ ...stage, random }), byMs))
     .filter(({ fault }) => stage.allows(fault));
+}
+
+/**
+ * A round in which one replica loses power during a slow sync, and then takes further writes. Its peers may have a write
+ * that it has lost. A crash of all nodes cannot show that.
+ */
+export const loneLoss = (stage: Stage): Choice[] =>
+  stage.outages.includes("powerLoss") && stage.members.length > 1
+    ? [{ by: undefined, script: lossDuringSync, victim: anyMember(stage), lengthMs: 1, parts: [] }]
+    : [];
+
+function lossDuringSync(scene: Scene): Step[] {
+  const { members, victim, beginMs, fromMs, unitMs } = scene;
+  const writes = { sources: [newKeys(1)], home: members.indexOf(victim), stays: true } as const;
+  return [
+    at(beginMs).slowDisk(victim, 200),
+    ...several(2, () => ({ ...writes, fromMs: fromMs - 150, calls: 1 })),
+    ...away(scene, { by: "powerLoss", target: victim }, { fromMs, untilMs: fromMs + 1 }),
+    at(fromMs).slowDisk(victim, 0),
+    { ...writes, fromMs: fromMs + (unitMs >> 3), untilMs: fromMs + unitMs, calls: 6 },
+  ];
 }
 
 /** So many faults of a run get keys, and each gets so many. */

@@ -20,7 +20,7 @@ import { contention } from "./contention.ts";
 import { coreRun } from "./core-runs.ts";
 import { eachFault } from "./each-fault.ts";
 import { longOutages } from "./long-outages.ts";
-import { handovers, hasReplicas, lastingJump } from "./merging.ts";
+import { handovers, hasReplicas, lastingJump, loneLoss } from "./merging.ts";
 import type { Choice } from "./parts.ts";
 import { eachPattern } from "./patterns.ts";
 import { hasBreaks, possibilitiesOfStore, type Repertoire, repertoireOf } from "./repertoire.ts";
@@ -172,7 +172,7 @@ function variantOf(
     canCompare: store.has.includes("compareAndSet"),
     watchesPuts: !store.has.includes("compareAndSet") && store.promises.includes("linearizable-reads"),
   };
-  const own = turn.choicesOf(stage);
+  const own = [...turn.choicesOf(stage), ...(turn === kinds.restarts && hasReplicas(store) ? loneLoss(stage) : [])];
   const plain = own.length > 0 ? own : anyChoices(stage);
   // The other kinds need rounds that no further fault disturbs.
   const isOpen = ["mixed", "storms", "restarts"].includes(turn.name);
