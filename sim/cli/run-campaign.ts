@@ -217,13 +217,15 @@ class Simulation {
     const { guest } = this.#campaign;
     if (guest && traitsOfTarget(guest).hasPoints) return this.#searchPoints(sink, guest, options);
     const search = searchOf(options, this.#campaign);
-    let runaways = 0;
+    let [runaways, loops] = [0, 0];
     for await (const finished of this.#pool.run(firstRuns(search.batches, options.budget.runs), sink.isOver)) {
       search.learn?.(finished);
       if ((await this.#add(finished, sink)) && !options.keepsGoing) break;
-      runaways = isRunaway(finished.result) ? runaways + 1 : 0;
-      if (runaways === runawaysMax) {
-        tellEnd(`${runawaysMax} runs in a row have exceeded a budget or a limit of CPU time`);
+      runaways = hasExceededBudget(finished.result) ? runaways + 1 : 0;
+      loops += Number(hasLooped(finished.result));
+      if (runaways === runawaysMax || loops === runawaysMax) {
+        const reason = loops === runawaysMax ? "have met an endless loop" : "in a row have exceeded a budget";
+        tellEnd(`${runawaysMax} runs ${reason}`);
         break;
       }
     }
@@ -287,9 +289,8 @@ const shardOf = ({ configWith, ...shard }: NonNullable<Campaign["shard"]>, guest
 /** A search ends after this many runs in a row exceed a budget. They are costly, and it can no longer hold. */
 const runawaysMax = 2;
 /** A run of a user's core stays incomplete only if a callback loops. */
-const isRunaway = ({ plan, checks }: RunResult<AnyPlan | undefined>): boolean =>
-  hasExceededBudget({ checks }) ||
-  (isGuestPlan(plan) && storeIn(plan)?.isCore === true && checks.some(({ name }) => name === runCompleteCheck));
+const hasLooped = ({ plan, checks }: RunResult<AnyPlan | undefined>): boolean =>
+  isGuestPlan(plan) && storeIn(plan)?.isCore === true && checks.some(({ name }) => name === runCompleteCheck);
 const tellEnd = (reason: string): void => void process.stderr.write(`the search ends early, because ${reason}\n`);
 
 /** A folder needs all its points. */

@@ -35,7 +35,7 @@ import { showingCauseOf } from "../search/shrink-failure.ts";
 import { warnOfWithoutInvariants, withPresentBuilds } from "../targets/guest-targets.ts";
 import { changeOfArchitecture } from "../targets/other-system.ts";
 import { scopeOf } from "../targets/scope-of-plan.ts";
-import { defaultShrinking, guestShrinkRunsDefault, replayLine, shrunkRunOf, worldLineOf } from "./write-run-command.ts";
+import { defaultShrinking, replayLine, shrinkRunsNote, shrunkRunOf, worldLineOf } from "./write-run-command.ts";
 
 interface Flags {
   readonly target?: string;
@@ -57,7 +57,7 @@ export function run(argv: readonly string[]): Promise<number> {
     .argument("<path>", "the directory of a failed run, or a plan file")
     .addOption(flag("--shrink-s", `(default: ${secondsDefault})`))
     .addOption(
-      flag("--shrink-runs", `(default for a store or etcd, unless --shrink-s is given: ${guestShrinkRunsDefault})`),
+      flag("--shrink-runs", shrinkRunsNote),
     )
     .addOption(flag("--build"))
     .addOption(targetFlag(simulatedTargets, "(default: that of the plan)"))

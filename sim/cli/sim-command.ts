@@ -32,7 +32,7 @@ import {
 import { exhaust, smallScenarioHelp, statesMaxDefault } from "./exhaustive-command.ts";
 import { simulate } from "./run-campaign.ts";
 import { shortSimHelp, simExamples } from "./sim-help.ts";
-import { guestShrinkRunsDefault, shrinkSDefault } from "./write-run-command.ts";
+import { shrinkRunsNote, shrinkSDefault } from "./write-run-command.ts";
 
 interface Flags extends CampaignFlags {
   readonly depth?: number;
@@ -91,7 +91,7 @@ export function run(argv: readonly string[]): Promise<number> {
       ),
     )
     .addOption(
-      flag("--shrink-runs", `(default for a store or etcd, unless --shrink-s is given: ${guestShrinkRunsDefault})`),
+      flag("--shrink-runs", shrinkRunsNote),
     )
     .addOption(flag("--no-shrink"))
     .addOption(

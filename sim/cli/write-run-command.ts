@@ -28,12 +28,13 @@ import type { GuestTarget } from "../world/target.ts";
 /** The time for shrinking one cause. `faultline shrink` can continue from there. */
 export const shrinkSDefault = 15;
 /** A run on a Go server takes about a second, and far longer on a busy machine, so its shrinking counts runs. */
-export const guestShrinkRunsDefault = 400;
+const guestShrinkRunsDefault = 400;
 /** A run of a large plan costs thirty times as much as one of a small plan, so it gets fewer. */
 const guestShrinkEffort = 90_000;
 
 /** The runs of a user's core are cheap, and its rare failures survive only few cuts. */
 const coreShrinkRuns = 1_500;
+export const shrinkRunsNote = `(default for a store or etcd, unless --shrink-s is given: ${guestShrinkRunsDefault}; for a core: ${coreShrinkRuns})`;
 
 /** @param guest undefined for Faultline's own core, which gets `ownS` */
 export function defaultShrinking(guest: GuestTarget | PlannedTarget | undefined, ownS = shrinkSDefault): Budget {

@@ -72,6 +72,14 @@ export class RegisterWrites {
     return deletes.reduce((last, { op }) => Math.max(last, op.ret), -1);
   }
 
+  /** The first call that wrote this value to any key. */
+  anyWriterOf(value: string): RegisterCall | undefined {
+    return this.#byKey
+      .values()
+      .flatMap((writes) => writes)
+      .find((write) => write.value === value)?.op;
+  }
+
   /** The writes of the key that were acknowledged before the final phase. */
   acknowledged(key: string): readonly Write[] {
     return (this.#byKey.get(key) ?? []).filter(({ op }) => op.outcome === "ok" && op.ret < this.finalAt);
@@ -93,7 +101,11 @@ export class RegisterWrites {
 function valueText(writes: RegisterWrites, key: string, value: string | undefined): string {
   if (value === undefined) return "no such key";
   const text = `value ${quoteBytes(value)}`;
-  return writes.writerOf(key, value) ? `the earlier ${text}` : `the ${text}, which no accepted call wrote`;
+  if (writes.writerOf(key, value)) return `the earlier ${text}`;
+  const other = writes.anyWriterOf(value);
+  return other === undefined
+    ? `the ${text}, which no accepted call wrote`
+    : `the ${text}, which call ${other.id} wrote to another key`;
 }
 
 export interface LastRead {

@@ -476,6 +476,11 @@ test("a final read calls no value earlier that no call wrote", () => {
   expect(store().put("a").killAll().finds("").end().told?.sentence).toMatch(/value "", which no accepted call wrote$/);
 });
 
+test("a final read names the call that wrote its value to another key", () => {
+  const { told } = store().keeps().put("a").killAll().finds("v1").end();
+  expect(told?.sentence).toMatch(/value "v1", which call 1 wrote to another key$/);
+});
+
 test("a stale read after a crash is no loss if a later read shows the newer value", () => {
   const { told } = store().put("a").put("b").killAll().get("a").get("b").end();
   expect(told?.sentence).toMatch(/a later read shows the newer value, so it is not lost$/);
