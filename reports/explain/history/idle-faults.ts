@@ -14,7 +14,7 @@ import type { ShownEvent } from "./shown-history.ts";
 export function idleFaultsOf(history: readonly (HistoryEvent | ShownEvent)[]): ReadonlySet<FaultEvent> {
   const idle = new Set<FaultEvent>();
   const active = new ActiveFaults();
-  // The table names no repair for a member that ends by itself, or for a clock that drifts.
+  // The table names no repair for a member that ends by itself, or for a clock that drifts or is wrong.
   const impaired = new Set<string>();
   for (const event of history) {
     if (event.type === "life" && event.event === "ended") impaired.add(event.member);
@@ -23,7 +23,7 @@ export function idleFaultsOf(history: readonly (HistoryEvent | ShownEvent)[]): R
     const hasRepaired = active.note({ name, members }, event.atMs);
     const isHealing = name === "healAll" || name === "healCore";
     const restored = isHealing || name === "restart" ? members.filter((member) => impaired.delete(member)) : [];
-    if (name === "clockDrift") for (const member of members) impaired.add(member);
+    if (name === "clockDrift" || name === "wrongClock") for (const member of members) impaired.add(member);
     const isIdle =
       name === "restart" || name === "interrupt"
         ? members.length === 0

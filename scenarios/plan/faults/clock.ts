@@ -22,7 +22,7 @@ export const clockFaults = {
   wrongClock: row({
     meaning: "A node's clock jumps ahead or back, and the healing sets it right.",
     fields: { target, byMs: signedMs },
-    phrase: ({ members, byMs }) => `${jumpText(members, byMs)}, until the healing`,
+    phrase: ({ members, byMs }) => `${jumpText(members, byMs)}, until the healing sets it right`,
     isNeutral: ({ byMs }) => byMs === 0,
     needs: "clockJump",
     traits: { kind: "clockAhead", stores: true, effect: "made", blame: "none", isDelay: false, starts: false },

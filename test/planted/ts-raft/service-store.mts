@@ -9,7 +9,7 @@
  *
  * These modes are correct:
  *
- * - ascii: a node takes only ASCII, and crashes on other letters.
+ * - ascii: a node takes only ASCII, and refuses other letters.
  * - skew: a node refuses a request whose time differs from its own by a quarter of an hour, as for a signed request.
  */
 import { randomUUID } from "node:crypto";

@@ -55,7 +55,7 @@ createServer((socket) => {
   socket.on("error", () => {}).on("data", (chunk) => {
     text += chunk;
     if (!text.endsWith("\n")) return;
-    if (bug === "ascii" && /\P{ASCII}/u.test(text)) throw new TypeError("the request is not ASCII");
+    if (bug === "ascii" && /\P{ASCII}/u.test(text)) return (text = ""), answer({ error: "the request is not ASCII" });
     const { sentAtMs, ...command } = JSON.parse(text); text = "";
     if (command.op === "role") return answer({ out: raft.role });
     if (bug === "skew" && Math.abs(Date.now() - sentAtMs) > 900_000) return answer({ error: "the clocks differ" });

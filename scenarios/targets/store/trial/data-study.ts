@@ -2,7 +2,7 @@
  * Finds out at the end of the trial whether a store file is fit for large data and for deletes. A file may keep its items
  * in a narrow column, and its `remove` may serve only for cleaning up. A bug of the server looks the same, so both are doubts.
  *
- * It also finds out whether the file takes letters of several bytes. A server for ASCII may do anything with them.
+ * It also finds out whether the file takes letters of several bytes. A refusal is honest, and damage is a doubt too.
  */
 
 import type { Baseline } from "../../../plan/plan.ts";
@@ -61,8 +61,8 @@ export function* studyData(world: StudiedWorld): Work<Study> {
   const problem = typeof tried === "object" ? yield* problemWithoutNodes(world, tried.remover) : tried;
   const ofDeletes = problem === undefined ? undefined : studyOfDeletes(problem, world.file);
   return {
-    learned: { ...ofItems.learned, ...(refusedValue && { refusedValue }), ...ofLetters, ...ofDeletes?.learned },
-    doubts: [...ofItems.doubts, ...(ofDeletes?.doubts ?? [])],
+    learned: { ...ofItems.learned, ...(refusedValue && { refusedValue }), ...ofLetters.learned, ...ofDeletes?.learned },
+    doubts: [...ofItems.doubts, ...ofLetters.doubts, ...(ofDeletes?.doubts ?? [])],
   };
 }
 
@@ -128,7 +128,7 @@ function* refusalOfLargestValue(world: StudiedWorld): Work<string | undefined> {
 
 type ValueProbe = ItemProbe<WorkloadMethod>;
 
-function* studyLetters(world: StudiedWorld): Work<Study["learned"]> {
+function* studyLetters(world: StudiedWorld): Work<Study> {
   const { store } = world;
   const ofKeys = (key: string, value: string): ValueProbe => ({
     write: creationOf(key, value, store),
@@ -140,14 +140,23 @@ function* studyLetters(world: StudiedWorld): Work<Study["learned"]> {
     ...(isOffered(registers, store) ? [{ probeOf: ofKeys, bytes: largestValueBytesOf(store) }] : []),
     ...ofItems.map((probeOf) => ({ probeOf, bytes: itemBytesMaxOf(store) })),
   ].filter(({ bytes }) => bytes >= largeBytesMin);
-  if (probes.length === 0 || excepts(store, "utf8")) return {};
+  if (probes.length === 0 || excepts(store, "utf8")) return { learned: {}, doubts: [] };
   world.endChecks();
   for (const [position, { probeOf, bytes }] of probes.entries()) {
     const wide = wholeValue(wideName("i", 0, Math.min(bytes, wideBytesMax)));
     const problem = yield* problemOfLetters(world, wide, (key, value) => probeOf(probeKey + key + position, value));
-    if (problem !== undefined) return { withoutUtf8: `a value with letters outside ASCII ${problem}` };
+    if (problem !== undefined) return studyOfLetters(problem, world.file);
   }
-  return { keepsUtf8: true };
+  return { learned: { keepsUtf8: true }, doubts: [] };
+}
+
+const refused = "was refused";
+
+function studyOfLetters(problem: string, file: string): Study {
+  const withoutUtf8 = `a value with letters outside ASCII ${problem}`;
+  const remedy = `if the server is only for ASCII, write except: { utf8: "the reason" } in ${file}`;
+  const doubt = doubtOf("letters outside ASCII fail even without faults", `${withoutUtf8}; ${remedy}`);
+  return { learned: { withoutUtf8 }, doubts: problem === refused ? [] : [doubt] };
 }
 
 function* problemOfLetters(
@@ -159,7 +168,8 @@ function* problemOfLetters(
   const { write, read, itemsIn } = probeOf("utf", value);
   // An election may be in progress, whose errors say nothing about the value.
   yield* succeeds(world, probeOf("before", "i0").write, isAny, limitMs);
-  if (!(yield* succeeds(world, write, isAny))) return "was refused";
+  const haveAllSurvived = (): boolean => world.machines.names.every((_, node) => world.isRunning(node));
+  if (!(yield* succeeds(world, write, isAny))) return haveAllSurvived() ? refused : "ended a node";
   // The next value of a log or a connection shows a length that counts letters instead of bytes.
   const next = probeOf("after", "i0");
   if (!(yield* succeeds(world, next.write, isAny))) return "blocked the next write";
@@ -172,7 +182,7 @@ function* problemOfLetters(
     if ("error" in (yield* attempt(world, node, next.read))) continue;
     if (!(yield* succeeds({ ...world, nodes: [node] }, read, isWhole, limitMs))) return "reached only some nodes whole";
   }
-  return world.machines.names.every((_, node) => world.isRunning(node)) ? undefined : "ended a node";
+  return haveAllSurvived() ? undefined : "ended a node";
 }
 
 function studyOfDeletes(problem: string, file: string): Study {

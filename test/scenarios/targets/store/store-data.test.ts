@@ -223,13 +223,14 @@ const storing = (change: (value: string) => string) => (node: Client, key: strin
   node().set(key, change(value));
 const latin1 = storing((value) => Buffer.from(value).toString("latin1"));
 const withoutUtf8 = (reason: string): Studied => ({ withoutUtf8: expect.stringContaining(reason) });
+const damaged: Studied = { ...withoutUtf8("came back damaged"), ...doubt("except: { utf8") };
 
 test.for<[string, Partial<File>, Studied]>([
   ["keeps them", {}, { keepsUtf8: true }],
   ["has a mistake for them", { write: storing((value) => atob(btoa(value))) }, withoutUtf8("was refused")],
-  ["decodes them as Latin-1", { write: latin1 }, withoutUtf8("came back damaged")],
-  ["damages them only in lists", { append: latin1 }, withoutUtf8("came back damaged")],
-])("letters of several bytes are no doubt in a file that %s", ([_name, changes, learned]) => {
+  ["decodes them as Latin-1", { write: latin1 }, damaged],
+  ["damages them only in lists", { append: latin1 }, damaged],
+])("the trial of letters of several bytes recognizes a file that %s", ([_name, changes, learned]) => {
   expect(studied(changes)).toEqual(learned);
 });
 

@@ -40,7 +40,7 @@ test.for<[string, string, (plan: Plan) => boolean, RegExp]>([
   expect.fail(`${runsMax} runs have missed it`);
 });
 
-test("a server that crashes on letters outside ASCII holds, and the result says that it got none", async () => {
+test("a server that refuses letters outside ASCII holds, and the result says that it got none", async () => {
   const { planOf, searched, run, failedBaseline } = await storeOf("ascii");
   const { verdict, untested } = await run(planOf(searched, 1));
   expect([failedBaseline, verdict]).toEqual([undefined, "holds"]);
