@@ -28,7 +28,7 @@ import { quoteText } from "../texts.ts";
 import type { Anomaly, Awaitable, Call, Calls, Judgement, Offer, StoreWorkload } from "../workload.ts";
 import { wayOf } from "../workload.ts";
 import type { InvokeRequest, PlannedInvoke } from "./earlier-outputs.ts";
-import { type CallFacts, callPlanner, editPlanner, keepsOrder } from "./planner.ts";
+import { type CallFacts, callPlanner, editPlanner, multipliesStates } from "./planner.ts";
 import { checksOutput, type ModelCall, mayChangeState, type Rule, ruleFields } from "./rules.ts";
 import { type ModelVerdict, searchOrder } from "./search.ts";
 
@@ -123,7 +123,7 @@ export const model = {
         ...(inputs && { inputs: inputs.map(jsonOf) }),
         ...(inputFrom
           ? { inputFrom }
-          : !hasEdits && keepsOrder(own.initial, own.calls, call, inputs?.map(jsonOf)) && { keepsOrder: true }),
+          : !hasEdits && multipliesStates(own.initial, own.calls, call, inputs?.map(jsonOf)) && { multiplies: true }),
         ...(next && { isTimed: true }),
       })),
       // Only the search for an order needs all calls of an object in the history, and so forbids probes.

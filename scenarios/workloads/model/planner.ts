@@ -2,7 +2,8 @@
  * Chooses the calls of a model and their keys, so that the search for the order of each key stays within its limit.
  *
  * If n calls overlap, a counter has one state after them, and a register one of n. A queue has one of n! states, and only
- * later calls show which. So a key gets only a few calls whose order its state keeps.
+ * later calls show which. If their outcomes are unknown, even a set has one of 2^n. So a key gets only a few calls that
+ * multiply its states.
  */
 import { assert, type Random } from "../../../core/index.ts";
 import { oneOf, someOf, withProbability } from "../../random-values.ts";
@@ -16,8 +17,8 @@ export interface CallFacts {
   readonly name: string;
   readonly writes: boolean;
   readonly inputs?: readonly unknown[];
-  /** The state keeps the order of such calls, as a queue keeps that of its items. */
-  readonly keepsOrder?: true;
+  /** The possible states multiply with such calls, as with those that add to a queue or a set. */
+  readonly multiplies?: true;
   /** The name of the call whose output it needs. */
   readonly inputFrom?: string;
   /** It has `next`, which may read its times. */
@@ -26,24 +27,24 @@ export interface CallFacts {
 
 /** Clients share two keys, which are replaced after this many calls. That bounds the unknown outcomes of one search. */
 const callsPerPair = 120;
-const orderedCallsPerKey = 5;
-/** A single object cannot be replaced. Each call whose order it keeps is followed by this many others, which empty a queue. */
-const callsAfterOrdered = 3;
+const multiplyingCallsPerKey = 5;
+/** A single object cannot be replaced. Each call that multiplies is followed by this many others, which empty a queue. */
+const callsAfterMultiplying = 3;
 
 /** Returns the calls of one plan. @param isSingle the store has only one object */
 export function callPlanner(calls: readonly CallFacts[], isSingle: boolean, random: Random) {
-  const keysOf = calls.some(({ keepsOrder }) => keepsOrder) ? shortLivedKeys : pairsOfKeys;
+  const keysOf = calls.some(({ multiplies }) => multiplies) ? shortLivedKeys : pairsOfKeys;
   const keyOf = isSingle ? () => 0 : keysOf(random);
   let othersDue = 0;
   return ({ id, isRead }: Slot) => {
     const fitting = preferring(calls, ({ writes }) => writes !== isRead);
     const [call] = someOf(
       random,
-      preferring(fitting, ({ keepsOrder }) => !keepsOrder || othersDue <= 0),
+      preferring(fitting, ({ multiplies }) => !multiplies || othersDue <= 0),
       1,
     );
     assert(call !== undefined, "a model has a call");
-    othersDue = isSingle && call.keepsOrder ? callsAfterOrdered : othersDue - 1;
+    othersDue = isSingle && call.multiplies ? callsAfterMultiplying : othersDue - 1;
     const { name, ...rest } = plannedOf(call, calls, random, () => id);
     return { name, key: `m${keyOf(call, id)}`, ...rest };
   };
@@ -91,36 +92,42 @@ function pairsOfKeys(random: Random): KeyOf {
 function shortLivedKeys(random: Random): KeyOf {
   const keys: number[] = [];
   let [current, left] = [0, 0];
-  return ({ keepsOrder }, id) => {
-    if (keys.length === 0 || (keepsOrder && left === 0)) {
-      [current, left] = [id, orderedCallsPerKey];
+  return ({ multiplies }, id) => {
+    if (keys.length === 0 || (multiplies && left === 0)) {
+      [current, left] = [id, multiplyingCallsPerKey];
       keys.push(id);
     }
-    if (keepsOrder) left--;
-    return !keepsOrder && withProbability(random, 30) ? oneOf(random, [current, ...keys]) : current;
+    if (multiplies) left--;
+    return !multiplies && withProbability(random, 30) ? oneOf(random, [current, ...keys]) : current;
   };
 }
 
 /** Only the pairs of the first few inputs are tried. */
 const triedInputsMax = 6;
-/** All calls get one interval, in which each lease may end. So the times show no order. */
-const interval = [0, 1e9];
+/** Four calls with an unknown outcome leave a register in one of 5 states, a sum in one of 11, and a set in one of 16. */
+const fewStatesMax = 11;
+/** Each lease may end before this time. */
+const lateMs = 1e9;
 
 /**
- * Whether the state still shows the order of two calls of this name after two more.
+ * Whether four calls of this name with an unknown outcome can leave many states.
  *
  * @param inputs undefined: each call gets its own number
  * @throws TypeError for a mistake in the model
  */
-export function keepsOrder(initial: unknown, rules: Rules, name: string, inputs: readonly unknown[] | undefined) {
+export function multipliesStates(initial: unknown, rules: Rules, name: string, inputs: readonly unknown[] | undefined) {
   const model = new Model(rules);
-  const after = (...row: readonly unknown[]): string =>
-    row
-      .map((input, at) => ({ id: at, name, input, call: at, interval }))
-      .reduce((states, call) => model.afterAny(states, call), [jsonText(initial, "model.initial has")])
-      .sort((a, b) => (a < b ? -1 : 1))
-      .join();
-  if (inputs === undefined) return after(1, 2, 3, 4) !== after(2, 1, 3, 4);
+  const leavesMany = (...row: readonly unknown[]): boolean => {
+    const states = new Set([jsonText(initial, "model.initial has")]);
+    for (const [at, input] of row.entries())
+      for (const state of [...states]) {
+        for (const after of model.after(state, { id: at, name, input, call: at, interval: [at, lateMs] }))
+          states.add(after);
+        if (states.size > fewStatesMax) return true;
+      }
+    return false;
+  };
+  if (inputs === undefined) return leavesMany(1, 2, 3, 4);
   const tried = inputs.slice(0, triedInputsMax);
-  return tried.some((a, at) => tried.slice(0, at).some((b) => after(a, b, a, b) !== after(b, a, a, b)));
+  return tried.some((a, at) => tried.slice(0, at + 1).some((b) => leavesMany(a, b, a, b)));
 }
