@@ -2,7 +2,7 @@
  * The functions of a user's model, and how a search calls them.
  */
 import { aFunction, describeValue, listOf, name as nameShape } from "../../shape.ts";
-import { anyJson, jsonText } from "../json.ts";
+import { anyJson, jsonText, shownJson } from "../json.ts";
 
 /** What a client has seen of one call. */
 export interface SeenCall {
@@ -143,8 +143,12 @@ export class Model {
       if (lacksTimes)
         throw new TypeError(`${place} reads the times of a call, but this history has none that it can use`);
       if (done && value === undefined) return [...states];
-      if (done || value === undefined)
-        throw new TypeError(`${place} ${done ? "returned a value" : "yielded nothing"}; yield each possible state`);
+      if (done || value === undefined) {
+        const outcome = ret === undefined ? "an unknown outcome" : `the output ${shownJson(output)}`;
+        throw new TypeError(
+          `${place} ${done ? "returned a value" : "yielded nothing"} for ${name}(${shownJson(input)}) with ${outcome}; yield each possible state`,
+        );
+      }
       states.add(jsonText(value, `${place} yielded`));
     }
     throw new TypeError(`${place} yields ${yieldsMax} states for one call; let one state stand for many`);

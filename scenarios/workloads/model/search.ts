@@ -115,8 +115,9 @@ function searchBothWays(initial: unknown, model: Model, all: readonly ModelCall[
 
 /**
  * The likely orders are far fewer. They follow the returns, treat a call that leaves the state as it is like a read,
- * and do not tell apart the numbers that no output shows. The model still checks each call, so an order that is found
- * is a proof. But a violation needs a search of all orders.
+ * and do not tell apart the numbers that no output shows. Of unanswered calls that differ only in their times, they take
+ * the earliest, whose interval contains the others. The model still checks each call, so an order that is found is a
+ * proof. But a violation needs a search of all orders.
  */
 function search(
   initial: unknown,
@@ -129,7 +130,7 @@ function search(
   const answered = all.filter(({ ret }) => ret !== undefined);
   const unknown = all.filter(({ ret }) => ret === undefined);
   const { readsTimes } = model;
-  const twins = twinsOf(isLikely ? withShownInputs(unknown, answered) : unknown, readsTimes);
+  const twins = twinsOf(isLikely ? withShownInputs(unknown, answered) : unknown, readsTimes && !isLikely);
   let longest: Configuration = { state: jsonText(initial, "model.initial has"), end: 0, skipped: [], used: 0n };
   const open = new Agenda();
   open.add({ from: longest, rank: 0, isOfUnknown: false });

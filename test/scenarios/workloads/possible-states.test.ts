@@ -102,6 +102,26 @@ test("equal calls with an unknown outcome differ in their times, also if no earl
   expect([verdictOf(2), verdictOf(3)]).toEqual(["holds", "violated"]);
 });
 
+test("a queue with leases is decided after many claims with an unknown outcome", () => {
+  type Jobs = { [job: string]: { claims: number; until: number } };
+  const rules: Model<Jobs>["calls"] = {
+    put: { step: (jobs, job: number) => ({ ...jobs, [job]: { claims: 0, until: 0 } }) },
+    claim: {
+      *next(jobs, _, { output, start, end }) {
+        for (const [job, { claims, until }] of Object.entries(jobs))
+          if (end >= until && (output === undefined || output === `${job}/${claims + 1}`))
+            yield { ...jobs, [job]: { claims: claims + 1, until: start + 5 } };
+      },
+    },
+  };
+  const unanswered = Array.from({ length: 20 }, (_, id): ModelCall => {
+    const call = id < 5 ? { name: "put", input: id } : { name: "claim", input: null, interval: [id, 100] };
+    return { id, call: id, ...call };
+  });
+  const last = { id: 20, name: "claim", input: null, call: 99, ret: 100, output: "0/5", interval: [99, 100] };
+  expect(searchOrder({}, rules, [...unanswered, last]).verdict).toBe("holds");
+});
+
 test.each([
   ["is held in its time", [ok("acquire", 1, 1), ok("isHeld", 16, 1)], /^holds/],
   ["is held after its time", [ok("acquire", 1, 1), ok("isHeld", 17, 1)], /^violated.* between the times 17 and 17.5/],
@@ -151,7 +171,10 @@ test("a model that forgets unknown outcomes is a mistake in each run, and in a h
 
 test.each<[object, string]>([
   [{ next: (items: unknown) => items }, "take.next returned a list; write *next"],
-  [{ next: () => ({ next: () => ({ done: true, value: 1 }) }) }, "take.next returned a value"],
+  [
+    { next: () => ({ next: () => ({ done: true, value: 1 }) }) },
+    "take.next returned a value for take(null) with the output 1",
+  ],
   [{ next: () => [undefined].values() }, "take.next yielded nothing"],
   [{ next: () => [Infinity].values() }, "take.next yielded Infinity"],
   [{ next: () => ({ next: () => ({ value: 1 }) }) }, "take.next yields 100000 states for one call"],
