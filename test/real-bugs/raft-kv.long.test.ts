@@ -98,7 +98,7 @@ describe.skipIf(noGo)(`a search of the example${noGo ? ` (${noGo})` : ""}`, { ti
   test.for<[string, RegExp]>([
     ["pipeline", /no.progress.*netPipeline/is],
     ["heartbeat", /durable: lost-write during a pause/],
-    // Seed 601, shrunk. The leader is blocked in the same functions as in `pipeline`; no repair has shown that it is that bug.
+    // The bug of `pipeline` again: the whole plan of its seed holds if `pipelineDecode` closes the pipeline at its end.
     ["stuck-majority", /majority-stuck.*netPipeline/s],
   ])("the kept plan raft-kv-%s shows its bug of the library", async ([name, finding]) => {
     const plan = join(import.meta.dirname, `raft-kv-${name}.json`);

@@ -76,7 +76,8 @@ const projectRules = ({ folder, packages }: Rules): Plugin => ({
         // esbuild finds the packages that are loaded on demand only in this form.
         .replaceAll('createRequire(import.meta.url)("', 'require("')
         .replaceAll("import.meta.url", `process.getBuiltinModule("node:url").pathToFileURL(${atRunTime(path)}).href`)
-        .replaceAll("import.meta.dirname", atRunTime(dirname(path)));
+        // After an escaped dollar sign, it is the text of a message.
+        .replaceAll(/(?<!\\\$\{)import\.meta\.dirname/g, atRunTime(dirname(path)));
       return { contents };
     });
   },
