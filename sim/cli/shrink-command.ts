@@ -56,9 +56,7 @@ export function run(argv: readonly string[]): Promise<number> {
     )
     .argument("<path>", "the directory of a failed run, or a plan file")
     .addOption(flag("--shrink-s", `(default: ${secondsDefault})`))
-    .addOption(
-      flag("--shrink-runs", shrinkRunsNote),
-    )
+    .addOption(flag("--shrink-runs", shrinkRunsNote))
     .addOption(flag("--build"))
     .addOption(targetFlag(simulatedTargets, "(default: that of the plan)"))
     .addOption(flag("--without-invariants").hideHelp())

@@ -90,9 +90,7 @@ export function run(argv: readonly string[]): Promise<number> {
         `the time applies to each failure signature (default: ${shrinkSDefault}), and with --known to all together (default: ${knownShrinkSDefault})`,
       ),
     )
-    .addOption(
-      flag("--shrink-runs", shrinkRunsNote),
-    )
+    .addOption(flag("--shrink-runs", shrinkRunsNote))
     .addOption(flag("--no-shrink"))
     .addOption(
       new Option(

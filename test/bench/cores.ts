@@ -60,7 +60,11 @@ function shrunkAfterS(firstSeed: number): number {
   execFileSync(process.execPath, [program, "init", "--core", "paxos"], options);
   const search = ["sim", "--jobs", "1", "--seed", String(firstSeed), "--search-runs", "150", "--no-keep-going"];
   const beforeS = cpuS();
-  const { stdout, stderr } = spawnSync(process.execPath, [program, ...search, "--target", "./paxos/messages.ts"], options);
+  const { stdout, stderr } = spawnSync(
+    process.execPath,
+    [program, ...search, "--target", "./paxos/messages.ts"],
+    options,
+  );
   assert.match(stdout + stderr, /shrunk +from/);
   return cpuS() - beforeS;
 }

@@ -12,7 +12,9 @@ import { logLineOf } from "./node.ts";
 import { ipOf } from "./preparation.ts";
 import type { NodeStates } from "./states.ts";
 
-export type CoreParts = Omit<Surroundings, "disk" | "streams" | "diskFaults" | "syncMs"> & { readonly states: NodeStates };
+export type CoreParts = Omit<Surroundings, "disk" | "streams" | "diskFaults" | "syncMs"> & {
+  readonly states: NodeStates;
+};
 
 export class CoreNode extends GuestNode {
   declare process: CoreProcess | undefined;

@@ -38,6 +38,9 @@ test("the repaired example holds", options, () => {
 test("the proposer of gryadka holds", options, () => {
   const cwd = temporaryFolder({ "package.json": "{}" });
   copyFileSync(join(import.meta.dirname, "gryadka-core.mjs"), join(cwd, "gryadka-core.mjs"));
-  execFileSync("npm", ["install", "--ignore-scripts", "--no-audit", "gryadka@1.61.8"], { cwd, env: withCertificates() });
+  execFileSync("npm", ["install", "--ignore-scripts", "--no-audit", "gryadka@1.61.8"], {
+    cwd,
+    env: withCertificates(),
+  });
   expectHolds(cwd, "./gryadka-core.mjs");
 });
