@@ -129,5 +129,6 @@ export function multipliesStates(initial: unknown, rules: Rules, name: string, i
   };
   if (inputs === undefined) return leavesMany(1, 2, 3, 4);
   const tried = inputs.slice(0, triedInputsMax);
+  if (leavesMany(...tried.slice(0, 4))) return true;
   return tried.some((a, at) => tried.slice(0, at + 1).some((b) => leavesMany(a, b, a, b)));
 }

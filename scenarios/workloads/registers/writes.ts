@@ -74,10 +74,7 @@ export class RegisterWrites {
 
   /** The first call that wrote this value to any key. */
   anyWriterOf(value: string): RegisterCall | undefined {
-    return this.#byKey
-      .values()
-      .flatMap((writes) => writes)
-      .find((write) => write.value === value)?.op;
+    return [...this.#byKey.values()].flat().find((write) => write.value === value)?.op;
   }
 
   /** The writes of the key that were acknowledged before the final phase. */

@@ -136,8 +136,8 @@ test("a drill reads the role of the running process from the whole lines of its 
   expect(after('{"msg":"starting"}\n')).toBeUndefined();
 });
 
-// The detail of a fault of messages is its sentence, because only the world knows the message.
-test.each(faultNames.filter((name) => !(name in messageFaults)))(
+// The detail of a fault of messages or of a broken connection is its sentence, because only the world knows the message.
+test.each(faultNames.filter((name) => !(name in messageFaults) && name !== "breakConnection"))(
   "%s is one sentence, also without its plan",
   (name) => {
     expect(faultText(fault(name, ["n1"], "it waits"))).toMatch(/^(?!.*(?:undefined|NaN|: ))\S+( \S+){2,}$/);

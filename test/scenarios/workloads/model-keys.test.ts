@@ -25,6 +25,7 @@ const add = (sum: number, amount: number) => sum + amount;
 test.each<[string, ...Parameters<typeof busiestKey>]>([
   ["a sorted list", [], { step: (items: number[], item: number) => append(items, item).sort() }],
   ["jobs by their ids", {}, { step: (jobs: object, id: number) => ({ ...jobs, [id]: 0 }) }],
+  ["a set of listed values", {}, { step: (set: object, id: number) => ({ ...set, [id]: 0 }), inputs: [1, 2, 3, 4] }],
   ["a queue of two values", [], { step: append, inputs: [1, 2] }],
 ])("a key of %s gets few writes", (_, initial, write) => {
   expect(busiestKey(initial, write)).toBe(5);

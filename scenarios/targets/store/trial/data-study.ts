@@ -169,10 +169,13 @@ function* problemOfLetters(
   // An election may be in progress, whose errors say nothing about the value.
   yield* succeeds(world, probeOf("before", "i0").write, isAny, limitMs);
   const haveAllSurvived = (): boolean => world.machines.names.every((_, node) => world.isRunning(node));
-  if (!(yield* succeeds(world, write, isAny))) return haveAllSurvived() ? refused : "ended a node";
+  const isTaken = yield* succeeds(world, write, isAny);
+  if (!isTaken && !haveAllSurvived()) return "ended a node";
+  if (!isTaken && (yield* isUnanswered(world, write))) return "got no answer";
   // The next value of a log or a connection shows a length that counts letters instead of bytes.
   const next = probeOf("after", "i0");
   if (!(yield* succeeds(world, next.write, isAny))) return "blocked the next write";
+  if (!isTaken) return refused;
   const isShown = (shown: unknown): boolean => itemsIn(shown).length > 0;
   const isWhole = (shown: unknown): boolean => itemsIn(shown).includes(value);
   if (!(yield* succeeds(world, read, isShown, limitMs))) return "could not be read";
@@ -183,6 +186,11 @@ function* problemOfLetters(
     if (!(yield* succeeds({ ...world, nodes: [node] }, read, isWhole, limitMs))) return "reached only some nodes whole";
   }
   return haveAllSurvived() ? undefined : "ended a node";
+}
+
+function* isUnanswered(world: StudiedWorld, probe: Probe): Work<boolean> {
+  for (const node of world.nodes) if ((yield* attempt(world, node, probe)).isLate) return true;
+  return false;
 }
 
 function studyOfDeletes(problem: string, file: string): Study {
@@ -317,5 +325,5 @@ const attempt = (
   node: number,
   probe: Probe,
   limitMs = callMsOf(world.store.limits),
-): Work<StoreResult> =>
+): ReturnType<typeof ask> =>
   ask(world, world.stretch?.(limitMs) ?? limitMs, node, { ...probe, method: "tryOut", args: [probe] });

@@ -222,12 +222,21 @@ test.for<[string, Partial<File>, Studied]>([
 const storing = (change: (value: string) => string) => (node: Client, key: string, value: string) =>
   node().set(key, change(value));
 const latin1 = storing((value) => Buffer.from(value).toString("latin1"));
+function stuckByLetters(node: Client, key: string, value: string) {
+  if (/\P{ASCII}/u.test(value)) node().set("stuck", "");
+  return node().has("stuck") ? fail(new Error("stuck")) : node().set(key, value);
+}
 const withoutUtf8 = (reason: string): Studied => ({ withoutUtf8: expect.stringContaining(reason) });
 const damaged: Studied = { ...withoutUtf8("came back damaged"), ...doubt("except: { utf8") };
 
 test.for<[string, Partial<File>, Studied]>([
   ["keeps them", {}, { keepsUtf8: true }],
   ["has a mistake for them", { write: storing((value) => atob(btoa(value))) }, withoutUtf8("was refused")],
+  [
+    "refuses all writes after them",
+    { write: stuckByLetters, except: { deletes: "it is stuck" } },
+    { ...withoutUtf8("blocked the next write"), ...doubt("except: { utf8") },
+  ],
   ["decodes them as Latin-1", { write: latin1 }, damaged],
   ["damages them only in lists", { append: latin1 }, damaged],
 ])("the trial of letters of several bytes recognizes a file that %s", ([_name, changes, learned]) => {
