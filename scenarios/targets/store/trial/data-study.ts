@@ -151,12 +151,13 @@ function* studyLetters(world: StudiedWorld): Work<Study> {
 }
 
 const refused = "was refused";
+const untried = "was not tried, because a value in ASCII failed before it";
 
 function studyOfLetters(problem: string, file: string): Study {
   const withoutUtf8 = `a value with letters outside ASCII ${problem}`;
   const remedy = `if the server is only for ASCII, write except: { utf8: "the reason" } in ${file}`;
   const doubt = doubtOf("letters outside ASCII fail even without faults", `${withoutUtf8}; ${remedy}`);
-  return { learned: { withoutUtf8 }, doubts: problem === refused ? [] : [doubt] };
+  return { learned: { withoutUtf8 }, doubts: problem === refused || problem === untried ? [] : [doubt] };
 }
 
 function* problemOfLetters(
@@ -167,7 +168,10 @@ function* problemOfLetters(
   const limitMs = progressMsOf(world.store);
   const { write, read, itemsIn } = probeOf("utf", value);
   // An election may be in progress, whose errors say nothing about the value.
-  yield* succeeds(world, probeOf("before", "i0").write, isAny, limitMs);
+  const before = probeOf("before", "i0");
+  const showsBefore = (shown: unknown): boolean => before.itemsIn(shown).length > 0;
+  if (!(yield* succeeds(world, before.write, isAny, limitMs))) return untried;
+  if (!(yield* succeeds(world, before.read, showsBefore, limitMs))) return untried;
   const haveAllSurvived = (): boolean => world.machines.names.every((_, node) => world.isRunning(node));
   const isTaken = yield* succeeds(world, write, isAny);
   if (!isTaken && !haveAllSurvived()) return "ended a node";
@@ -181,8 +185,9 @@ function* problemOfLetters(
   if (!(yield* succeeds(world, read, isShown, limitMs))) return "could not be read";
   if (!(yield* succeeds(world, read, isWhole))) return "came back damaged";
   for (const node of world.nodes) {
-    // Some nodes answer no reads, and some lag.
-    if ("error" in (yield* attempt(world, node, next.read))) continue;
+    // Some nodes answer no reads, and some keep no copy of that key.
+    const shown = yield* attempt(world, node, before.read);
+    if ("error" in shown || !showsBefore(shown.value)) continue;
     if (!(yield* succeeds({ ...world, nodes: [node] }, read, isWhole, limitMs))) return "reached only some nodes whole";
   }
   return haveAllSurvived() ? undefined : "ended a node";

@@ -200,8 +200,13 @@ func serve(log *os.File, connection net.Conn) {
 	} else {
 		defer connection.Close()
 	}
-	for lines := bufio.NewScanner(connection); lines.Scan(); {
-		fmt.Fprintln(connection, answer(log, strings.Fields(lines.Text())))
+	// A Scanner would also return the part of a line that precedes a broken connection.
+	for lines := bufio.NewReader(connection); ; {
+		line, err := lines.ReadString('\n')
+		if err != nil {
+			break
+		}
+		fmt.Fprintln(connection, answer(log, strings.Fields(line)))
 	}
 	if flaw == "nil-at-disconnect" {
 		missing.count++

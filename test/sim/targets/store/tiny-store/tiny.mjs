@@ -23,8 +23,11 @@ async function ask(socket, line) {
   if (client === "global-counter") globalThis.tinyCalls = (globalThis.tinyCalls ?? 0) + 1;
   socket.write(`${line} ${globalThis.tinyCalls ?? Math.random()}\n`);
   return new Promise((resolve, reject) => {
-    socket.once("close", reject).once("data", (answer) => {
-      socket.off("close", reject);
+    let answer = Buffer.of();
+    socket.once("close", reject).on("data", function take(chunk) {
+      answer = Buffer.concat([answer, chunk]);
+      if (!answer.includes("\n")) return;
+      socket.off("close", reject).off("data", take);
       resolve(String(answer).trim() || undefined);
     });
   });
