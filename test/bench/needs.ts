@@ -56,6 +56,7 @@ const needs: { readonly [file: string]: readonly Need[] } = {
   "large.ts": [etcd],
   "native-servers.ts": [redis, ...zookeeper, debian("nft", "nftables"), debian("tc", "iproute2")],
   "typescript-nodes.ts": [],
+  "cores.ts": [],
   "readme-example.ts": [],
   "popular-packages.ts": [],
   "elections.ts": [],
