@@ -48,6 +48,8 @@ export function memberLanes(history: readonly (HistoryEvent | ShownEvent)[], end
     lane.state = state;
     lane.term = nextTerm;
   };
+  /** The last role of each member other than "paused". */
+  const answers = new Map<string, MemberState>();
   const meta = history.find((event) => event.type === "meta");
   for (const event of history) {
     switch (event.type) {
@@ -56,6 +58,13 @@ export function memberLanes(history: readonly (HistoryEvent | ShownEvent)[], end
         break;
       case "role": {
         const { state, sinceMs } = laneOf(event.member);
+        // The simulator ends the pause of a store's node with "follower" if it knows no role. No node has answered that.
+        const endsSimulatedPause = state === "paused" && meta?.world === "sim" && isPolled(event, meta);
+        if (endsSimulatedPause && event.role === "follower" && answers.get(event.member) !== "follower") {
+          become(event.member, event.atMs, "unseen", undefined);
+          break;
+        }
+        if (event.role !== "paused") answers.set(event.member, event.role);
         const hasChanged = state !== event.role && (state === "leader" || state === "follower");
         const doubtMs = Math.max((sinceMs + event.atMs) / 2, event.atMs - pollLagMsMax);
         if (hasChanged && isPolled(event, meta)) become(event.member, doubtMs, "unseen", undefined);
@@ -63,6 +72,7 @@ export function memberLanes(history: readonly (HistoryEvent | ShownEvent)[], end
         break;
       }
       case "life":
+        if (event.event === "ended") answers.delete(event.member);
         if (event.event === "ended") become(event.member, event.atMs, "down", undefined);
         else if (startsAsFollower(meta)) become(event.member, event.atMs, "follower", undefined);
         // The process may have answered before its start was recorded.
