@@ -6,6 +6,7 @@
 import { type Child, element, type Markup } from "../../host/markup.ts";
 import type { Diagram, Lane, Row, Surroundings } from "./diagram.ts";
 import { Grid, linePx, scales, type TextBlock, timeGapPx } from "./grid.ts";
+import { addressAttributes } from "./row-address.ts";
 
 const headPx = 30;
 const gapPx = 5;
@@ -136,7 +137,7 @@ function rowGroup(placed: PlacedRow, earlier: readonly PlacedRow[], grid: Grid, 
   const middle = (top + bottom) / 2;
   return element(
     "g",
-    { class: looks.filter(Boolean).join(" "), "data-position": event.position },
+    { class: looks.filter(Boolean).join(" "), ...addressAttributes(event) },
     element("title", {}, event.text),
     element("rect", {
       ...(isEvidence ? plain.evidence : plain.unseen),

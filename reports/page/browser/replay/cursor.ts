@@ -52,14 +52,6 @@ export class EventList {
     return indexes;
   }
 
-  /** The last event with this position in the run, or before it. */
-  indexAt(position: number): number {
-    return Math.max(
-      0,
-      this.events.findLastIndex((event) => event.position <= position),
-    );
-  }
-
   /** The messages that are sent and have not ended yet. One that never ends is lost when its receiver goes down. */
   inFlight(index: number): RunEvent[] {
     const sent = new Map<number | undefined, RunEvent>();

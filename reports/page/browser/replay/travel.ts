@@ -16,6 +16,9 @@ import type { Simulator } from "./simulator.ts";
 
 const recentRows = 16;
 
+/** Chooses an event of a run by its index. -1 stands for the last one. */
+export type Choice = (events: readonly RunEvent[]) => number;
+
 const moves = { first: "⇤ Start", back: "← Back", next: "Next →", last: "End ⇥" } as const;
 
 export const travelControls = (): Child => [
@@ -63,18 +66,18 @@ export class Travel {
     elementOf("moves", HTMLElement).addEventListener("click", (event) => this.#move(dataAt(event, "move")));
   }
 
-  /** Shows another run. @param isStart true for the event to begin at; default: the last one */
-  open(list: EventList, isStart: (event: RunEvent) => boolean): void {
+  /** Shows another run. */
+  open(list: EventList, start: Choice): void {
     this.#list = list;
     this.#slider.max = String(this.#list.lastIndex);
     const options = ["", ...this.#list.members].map((value) => element("option", { value }, value || "any member"));
     fill(this.#member, options);
-    const start = list.events.findIndex(isStart);
-    this.goTo(start < 0 ? this.#list.lastIndex : start);
+    this.choose(start);
   }
 
-  goToPosition(position: number): void {
-    this.goTo(this.#list.indexAt(position));
+  choose(choice: Choice): void {
+    const index = choice(this.#list.events);
+    this.goTo(index < 0 ? this.#list.lastIndex : index);
   }
 
   goTo(index: number): void {
