@@ -34,12 +34,12 @@ export function timeSection(timeline: Timeline, title: string): string {
   return [
     `<h2 id="time">${title}</h2>`,
     '<div class="tools"><button id="zoom-in" type="button">Zoom in</button><button id="zoom-out" type="button">Zoom out</button><button id="zoom-all" type="button">Whole run</button>',
-    `<input id="search"${ofCalls} type="search" placeholder="find a key, value or call id" aria-label="find a key, value or call id"><span id="search-count" class="quiet"></span>`,
-    `<label${ofCalls}><input id="only-evidence" type="checkbox"> only rows with evidence</label>`,
-    `<span class="hint">Drag to move; Ctrl + wheel or double-click to zoom. Keys: ← → move, + − 0 zoom${hasCalls ? ", n and p select a call" : ""}.</span></div>`,
+    `<input id="search"${ofCalls} type="search" autocomplete="off" placeholder="find a key, value or call id" aria-label="find a key, value or call id"><span id="search-count" class="quiet"></span>`,
+    `<label${ofCalls}><input id="only-evidence" type="checkbox" autocomplete="off"> only rows with evidence</label>`,
+    `<span class="hint">Drag to move; Ctrl + wheel or double-click to zoom. Keys: ← → move, + − 0 zoom${hasCalls ? ", n and p select a call, Enter the next one found" : ""}.</span></div>`,
     legendOf(timeline, hasCalls),
-    '<div class="frame"><div class="top"><canvas id="overview" height="44"></canvas><canvas id="axis" height="26"></canvas></div><canvas id="lanes" height="300" tabindex="0" aria-label="members, clients and watches over time"></canvas></div>',
-    '<div id="picked" aria-live="polite"></div><div id="tip"></div>',
+    '<div class="frame"><div class="top"><canvas id="overview" height="44"></canvas><canvas id="axis" height="26"></canvas></div><canvas id="lanes" height="300" tabindex="0" aria-label="members, clients and watches over time"></canvas>',
+    '<div id="picked" aria-live="polite"></div></div><div id="tip"></div>',
     dataElement("lanes-data", pack(timeline)),
     timeline.omitted > 0
       ? `<p class="quiet">The timeline leaves out ${amountText(timeline.omitted, "accepted call")}, evenly over the run. history.jsonl has all calls.</p>`

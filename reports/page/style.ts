@@ -149,7 +149,7 @@ input[type=search] { width: 230px; }
 canvas { display: block; width: 100%; }
 #overview { cursor: crosshair; } #lanes { cursor: grab; touch-action: pan-y; } #lanes.dragging { cursor: grabbing; }
 #tip { position: fixed; z-index: 5; pointer-events: none; display: none; max-width: min(560px, 95vw); background: var(--ground); border: 1px solid var(--quiet); border-radius: 6px; padding: 7px 11px; box-shadow: 0 4px 18px rgb(0 0 0 / .25); font-size: 12.5px; overflow-wrap: anywhere; }
-#picked { min-height: 46px; margin-top: 8px; padding: 8px 14px; border: 1px solid var(--line); border-radius: 6px; background: var(--panel); overflow-wrap: anywhere; }
+#picked { position: sticky; bottom: 0; max-height: 35vh; overflow-y: auto; padding: 8px 14px; border-top: 1px solid var(--line); border-radius: 0 0 8px 8px; background: var(--panel); overflow-wrap: anywhere; }
 #latency, #throughput { overflow: hidden; } .u-wrap { position: relative; } .u-over, .u-under, .u-axis { position: absolute; } .uplot canvas { position: relative; height: 100%; }
 .u-cursor-x, .u-cursor-pt { position: absolute; left: 0; top: 0; pointer-events: none; } .u-cursor-x { height: 100%; border-right: 1px dashed var(--quiet); } .u-cursor-pt { border-radius: 50%; } .u-select, .u-cursor-x.u-off, .u-cursor-pt.u-off { display: none; }
 .u-legend, .u-legend tbody { display: flex; flex-wrap: wrap; justify-content: center; gap: 0 10px; font-size: 12px; } .u-legend :is(th, td) { border: 0; padding: 0 2px; cursor: pointer; } .u-legend div { display: inline-block; }

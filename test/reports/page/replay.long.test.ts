@@ -1,14 +1,21 @@
 /*
- * The pages in headless Chromium: the simulator that they carry gives Node's digests, and a reader can edit a plan.
+ * The pages in headless Chromium: the simulator that they carry gives Node's digests, and a reader can edit a plan
+ * and find a call.
  */
-import { existsSync, readFileSync } from "node:fs";
+import { existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
-import { type Browser, chromium, type Page } from "playwright-core";
+import { gunzipSync } from "node:zlib";
+import { type Browser, chromium, type Locator, type Page } from "playwright-core";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { programNamed } from "../../../chaos/cluster/programs.ts";
+import { at, scenario } from "../../../index.ts";
+import type { Timeline } from "../../../reports/explain/history/timeline.ts";
+import { pageOf } from "../../../reports/page/page.ts";
 import { writeRun } from "../../../sim/cli/write-run-command.ts";
 import { scopes } from "../../../sim/scopes/scopes.ts";
+import { runScenario } from "../../../sim.ts";
 import { printedBy } from "../../kit/printed.ts";
 import { run } from "../../kit/run-command.ts";
 import { temporaryFolder } from "../../kit/temporary-folder.ts";
@@ -83,6 +90,141 @@ describe.skipIf(process.env["CI"] !== "true" && executablePath === undefined)("i
     const plan = join(out, "edited.json");
     await download.saveAs(plan);
     expect(JSON.parse((await faultline("replay", plan, "--json", "--out", out)).stdout).digest).toBe(edited);
+  });
+
+  describe("the page of a stale read, whose picture has no trace", () => {
+    let out: string;
+    let file: string;
+    beforeAll(async () => {
+      out = mkdtempSync(join(tmpdir(), "faultline-test-"));
+      const { stdout } = await faultline("sim", "lease-reads-clocks-apart", "--seed", "23", "--json", "--out", out);
+      file = join(JSON.parse(stdout).run, "report.html");
+    });
+    afterAll(() => rmSync(out, { recursive: true, force: true }));
+
+    const textOf = (page: Page, selector: string) => expect.poll(() => page.locator(selector).textContent());
+    const drawn = (page: Page) => page.evaluate("new Promise(requestAnimationFrame)");
+    async function pictureOf(page: Page): Promise<unknown> {
+      await page.locator("[data-ready]").waitFor();
+      await drawn(page);
+      return page.evaluate("document.getElementById('lanes').toDataURL()");
+    }
+    async function openTimeline(): Promise<Page> {
+      const page = await open(file);
+      await page.locator("[data-ready]").waitFor();
+      return page;
+    }
+
+    test("the replay opens at the stale read, and each row leads to its event and keeps an edit", async () => {
+      const page = await open(file);
+      await statusOf(page);
+      const rows = await page.locator("main > .picture .wide .row:is(.fault, .state, .evidence)").all();
+      const current = page.locator("#recent .row.current");
+      /** The picture has its own words for a fault, so only its nodes and its time are compared. */
+      const gistOf = async (row: Locator): Promise<string> => {
+        const text = (await row.locator("title").textContent()) ?? "";
+        const isFault = (await row.getAttribute("class"))?.includes("fault");
+        return `${await row.getAttribute("data-at")} ${isFault ? text.match(/\bn\d/)?.[0] : text}`;
+      };
+      expect(await page.locator("#current").textContent()).toMatch(/ n2 → client \d+: "k00" = /);
+      expect(await gistOf(current)).toBe(await gistOf(page.locator("main > .picture .wide .evidence.reply").last()));
+      expect(rows.length).toBeGreaterThan(5);
+      for (const row of rows) {
+        await row.dispatchEvent("click");
+        expect(await gistOf(current)).toBe(await gistOf(row));
+      }
+
+      await page.locator("#parts .fault button").last().click();
+      const edited = await page.locator("#replay-status.edited").textContent();
+      const fault = page.locator("main > .picture .wide .row.fault").first();
+      await fault.click();
+      expect(await statusOf(page)).toBe(edited);
+      expect(await gistOf(current)).toBe(await gistOf(fault));
+    });
+
+    test("Enter leads to the calls that the search finds, also to one in a hidden row", async () => {
+      const page = await openTimeline();
+      const search = page.locator("#search");
+      await search.fill("call 30");
+      await search.press("Enter");
+      await textOf(page, "#picked").toMatch(/^call 30: /);
+      await textOf(page, "#search-count").toBe("1 of 1 call found");
+      await page.locator("#only-evidence").check();
+      await page.locator("#zoom-all").click();
+      await search.fill("put");
+      for (const [key, count] of [
+        ["Enter", /^1 of /],
+        ["Enter", /^2 of /],
+        ["Shift+Enter", /^1 of /],
+        ["Shift+Enter", /^(\d+) of \1 calls/],
+      ] as const) {
+        await search.press(key);
+        await textOf(page, "#search-count").toMatch(count);
+        await textOf(page, "#picked").toMatch(/^call \d+: put/);
+      }
+      expect(await page.locator("#only-evidence").isChecked()).toBe(false);
+    });
+
+    test.each([30, 569])("call %i and its details are in a low window together", async (id) => {
+      const page = await openTimeline();
+      await page.setViewportSize({ width: 1000, height: 400 });
+      await page.evaluate(`location.hash = "call-${id}"`);
+      await textOf(page, "#picked").toContain(`call ${id}: `);
+      const [lanes, details] = [
+        await page.locator("#lanes").boundingBox(),
+        await page.locator("#picked").boundingBox(),
+      ];
+      if (!lanes || !details) expect.fail("the timeline is not drawn");
+      expect(lanes.height).toBeGreaterThan(400);
+      expect(details.y + details.height).toBeLessThanOrEqual(401);
+      // The call is in the middle of the time axis, so the pointer meets it in one of the visible rows.
+      const tips = new Set<string | null>();
+      for (let y = 75; y < details.y; y += 8) {
+        await page.mouse.move(lanes.x + (150 + lanes.width - 14) / 2, y);
+        tips.add(await page.locator("#tip").textContent());
+      }
+      expect([...tips]).toContainEqual(expect.stringContaining(`call ${id}: `));
+    });
+
+    test("Back restores the controls and the picture, after a link and after another page", async () => {
+      const page = await openTimeline();
+      const first = await pictureOf(page);
+      await page.locator("#search").fill("call 30");
+      await page.locator("#search").press("Enter");
+      await page.locator("#only-evidence").check();
+      const chosen = await pictureOf(page);
+      expect(chosen).not.toBe(first);
+      const expectChosen = async (): Promise<void> => {
+        await expect.poll(async () => (await pictureOf(page)) === chosen).toBe(true);
+        expect(await page.locator("#search").inputValue()).toBe("call 30");
+        expect(await page.locator("#only-evidence").isChecked()).toBe(true);
+        await textOf(page, "#picked").toMatch(/^call 30: /);
+      };
+      await page.locator('a[href="#call-569"]').first().dispatchEvent("click");
+      await textOf(page, "#picked").toMatch(/^call 569: /);
+      await page.goBack();
+      await expectChosen();
+      await page.goto("about:blank");
+      await page.goBack();
+      await expectChosen();
+    });
+  });
+
+  test("a node of a server without a leader has no role after its pause", async () => {
+    const target = join(import.meta.dirname, "../../sim/node/in-process/courier.mjs");
+    const faults = [at(200).pause("n2"), at(400).resume("n2")];
+    const [result] = await runScenario(scenario({ name: "pause", durationMs: 1_000 }), {
+      target: `${target}:mode=correct`,
+      faults,
+      out: temporaryFolder(),
+    });
+    const path = temporaryFolder({ "report.html": pageOf(result ?? expect.fail("one seed was asked for")) });
+    const page = await open(join(path, "report.html"));
+    await page.locator("[data-ready]").waitFor();
+    const packed = (await page.locator("#lanes-data").textContent()) ?? "";
+    const { members }: Timeline = JSON.parse(gunzipSync(Buffer.from(packed, "base64")).toString());
+    expect(members[1]?.spans.map(({ state }) => state)).toEqual(["unseen", "paused", "unseen"]);
+    expect(await page.locator(".legend").last().textContent()).not.toMatch(/leader|follower/);
   });
 
   test("keys with markup stay text in the replay, and its page fits 400 px", async () => {

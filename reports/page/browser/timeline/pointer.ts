@@ -1,6 +1,7 @@
 /*
  * Pointer, wheel, keys and buttons: they move, zoom, select and search.
  */
+import { amountText, countText } from "../../../host/html.ts";
 import { itemAt, showDetails } from "./details.ts";
 import type { Elements } from "./elements.ts";
 import type { Layout } from "./rows.ts";
@@ -113,16 +114,27 @@ function listenToOverview(overview: HTMLCanvasElement, view: View): void {
 }
 
 function listenToTools(elements: Elements, view: View): void {
-  const { search, searchCount, onlyEvidence, zoomIn, zoomOut, zoomAll } = elements;
+  const { search, onlyEvidence, zoomIn, zoomOut, zoomAll } = elements;
   zoomIn.addEventListener("click", () => view.zoom(0.5));
   zoomOut.addEventListener("click", () => view.zoom(2));
   zoomAll.addEventListener("click", () => view.show(0, view.data.endMs));
   onlyEvidence.addEventListener("change", () => view.showOnlyEvidence(onlyEvidence.checked));
-  search.addEventListener("input", () => {
-    view.search(search.value);
-    const count = view.found?.size;
-    searchCount.textContent = count === undefined ? "" : `${count} ${count === 1 ? "call" : "calls"} found`;
+  search.addEventListener("input", () => view.search(search.value));
+  search.addEventListener("keydown", (event) => {
+    if (event.key !== "Enter" || event.isComposing) return;
+    view.selectNeighbour(event.shiftKey ? -1 : 1);
+    event.preventDefault();
   });
+}
+
+/** The controls show the view, and have no state of their own. */
+export function showTools({ search, searchCount, onlyEvidence }: Elements, view: View): void {
+  const { query, found, selected } = view;
+  if (search.value !== query) search.value = query;
+  onlyEvidence.checked = view.onlyEvidence;
+  const number = selected?.kind === "call" ? [...(found ?? [])].indexOf(selected.operation.id) + 1 : 0;
+  searchCount.textContent =
+    found === undefined ? "" : `${number > 0 ? `${countText(number)} of ` : ""}${amountText(found.size, "call")} found`;
 }
 
 /** All other keys belong to the browser. */

@@ -4,7 +4,7 @@
 
 import type { MemberLane } from "../../../explain/history/members.ts";
 import type { ClientLane, ProcessLane, WatchLane } from "../../../explain/history/timeline.ts";
-import type { Operation, Watch } from "./data.ts";
+import type { Activity, Operation, Watch } from "./data.ts";
 import type { View } from "./view.ts";
 
 export type Row = { readonly label: string; readonly top: number; readonly height: number } & RowContent;
@@ -21,6 +21,12 @@ export interface Layout {
 }
 
 const titleHeight = 20;
+
+export const rowOf = ({ rows }: Layout, activity: Activity): Row | undefined =>
+  rows.find((row) => activitiesOf(row).includes(activity));
+
+const activitiesOf = (row: Row): readonly Activity[] =>
+  row.kind === "client" ? row.lane.operations : row.kind === "watch" ? row.lane.watches : [];
 
 export function layoutOf({ data, onlyEvidence }: View): Layout {
   const rows: Row[] = [];

@@ -9,10 +9,10 @@ import { Charts } from "./charts.ts";
 import { dataOf } from "./data.ts";
 import { showDetails } from "./details.ts";
 import { drawRows } from "./draw.ts";
-import { findElements } from "./elements.ts";
+import { type Elements, findElements } from "./elements.ts";
 import { followLinks } from "./links.ts";
-import { listen } from "./pointer.ts";
-import { layoutOf } from "./rows.ts";
+import { listen, showTools } from "./pointer.ts";
+import { layoutOf, type Row, rowOf } from "./rows.ts";
 import { View } from "./view.ts";
 
 export function showTimeline(timeline: Timeline): void {
@@ -42,6 +42,11 @@ export function showTimeline(timeline: Timeline): void {
     charts?.draw(colours);
     if (view.selected !== undefined) showDetails(elements.picked, view.selected, view);
     else elements.picked.textContent = "Click a call, watch, member or fault to keep its details here.";
+    showTools(elements, view);
+    const row = view.sought && rowOf(layout, view.sought);
+    view.sought = undefined;
+    if (row !== undefined) scrollToRow(elements, row);
+    keepView();
   };
   const resize = (): void => {
     view.widthPx = Math.max(300, elements.lanes.parentElement?.clientWidth ?? 0);
@@ -56,6 +61,15 @@ export function showTimeline(timeline: Timeline): void {
   addEventListener("resize", resize);
   listen(elements, view, () => layout);
   resize();
-  followLinks(elements, view);
+  const keepView = followLinks(elements, view);
   draw();
+}
+
+/** Scrolls as little as possible. The axis and the details stick to the edges of the window, and cover the rows there. */
+function scrollToRow({ overview, axis, lanes, picked }: Elements, { top, height }: Row): void {
+  const marginPx = 12;
+  const y = lanes.getBoundingClientRect().top + top;
+  const abovePx = overview.offsetHeight + axis.offsetHeight + marginPx - y;
+  const belowPx = y + height + marginPx + picked.offsetHeight - innerHeight;
+  scrollBy(0, abovePx > 0 ? -abovePx : Math.max(0, belowPx));
 }

@@ -3,7 +3,7 @@
  * positions on the canvas.
  */
 import type { MemberSpan } from "../../../explain/history/members.ts";
-import type { Fault, Operation, PageData, Reply, Watch } from "./data.ts";
+import type { Activity, Fault, Operation, PageData, Reply, Watch } from "./data.ts";
 
 /** Something on the timeline that has details. */
 export type Item =
@@ -13,12 +13,18 @@ export type Item =
   | { readonly kind: "call"; readonly operation: Operation }
   | { readonly kind: "watch"; readonly watch: Watch; readonly reply: Reply | undefined };
 
+export type CallOrWatch = Extract<Item, { readonly kind: "call" | "watch" }>;
+
+export const activityOf = (item: CallOrWatch): Activity => (item.kind === "call" ? item.operation : item.watch);
+
 /** Pixels left of the timeline, where the names of the rows stand, and right of it. */
 export const leftPx = innerWidth < 640 ? 92 : 150;
 export const rightPx = 14;
 
 export class View {
   readonly data: PageData;
+  /** The calls of all clients, in order of time. */
+  readonly calls: readonly Operation[];
   /** Called after each change, to draw the page again. */
   readonly #onChange: () => void;
   fromMs = 0;
@@ -26,12 +32,16 @@ export class View {
   /** Width of the canvases, in CSS pixels. */
   widthPx = 800;
   selected: Item | undefined;
-  /** Ids of the calls that the search found. Undefined without a search. */
+  /** The window must scroll to the row of this call or watch as soon as it is drawn. */
+  sought: Activity | undefined;
+  query = "";
+  /** Ids of the calls that the search found, in order of time. Undefined without a search. */
   found: ReadonlySet<number> | undefined;
   onlyEvidence = false;
 
   constructor(data: PageData, onChange: () => void) {
     this.data = data;
+    this.calls = data.clients.flatMap(({ operations }) => operations).sort((a, b) => a.fromMs - b.fromMs);
     this.toMs = data.endMs;
     this.#onChange = onChange;
   }
@@ -84,36 +94,54 @@ export class View {
     this.#onChange();
   }
 
-  /** Selects the next or previous call in time, among those that the search found, and moves it into sight. */
+  /** Shows the items with some time around them, and selects a single one. Of a long one, it shows a quarter of the run. */
+  reveal(items: readonly CallOrWatch[]): void {
+    const { endMs } = this.data;
+    const spans = items.map(activityOf);
+    const fromMs = Math.min(...spans.map((span) => span.fromMs));
+    const toMs = Math.max(...spans.map((span) => Math.min(span.toMs, span.fromMs + endMs / 4)));
+    const aroundMs = Math.max((toMs - fromMs) * (spans.length === 1 ? 2 : 0.2), endMs / 200, 5);
+    this.show(fromMs - aroundMs, toMs + aroundMs);
+    this.#seek(items);
+  }
+
+  /**
+   * Selects the next or previous call in time, and moves it into sight. During a search it goes round the calls that were
+   * found, and zooms to each.
+   */
   selectNeighbour(direction: 1 | -1): void {
-    const calls = this.data.clients
-      .flatMap(({ operations }) => operations)
-      .filter(({ id }) => this.found?.has(id) !== false);
-    calls.sort((a, b) => a.fromMs - b.fromMs);
-    const { selected } = this;
+    const { selected, found } = this;
+    const calls = this.calls.filter(({ id }) => found?.has(id) !== false);
     const current = selected?.kind === "call" ? calls.indexOf(selected.operation) : -1;
-    const operation = current < 0 ? calls.find(({ fromMs }) => fromMs >= this.fromMs) : calls[current + direction];
+    const next = current < 0 ? calls.findIndex(({ toMs }) => toMs >= this.fromMs) : current + direction;
+    const operation = found === undefined ? calls[next] : calls.at(next % calls.length);
     if (operation === undefined) return;
     const { fromMs } = operation;
     if (fromMs < this.fromMs || fromMs > this.toMs) this.show(fromMs - this.spanMs / 2, fromMs + this.spanMs / 2);
-    this.select({ kind: "call", operation });
+    if (found === undefined) this.#seek([{ kind: "call", operation }]);
+    else this.reveal([{ kind: "call", operation }]);
   }
 
-  search(text: string): void {
-    this.found = text === "" ? undefined : new Set(this.#idsOf(text));
+  #seek(items: readonly CallOrWatch[]): void {
+    const spans = items.map(activityOf);
+    if (!spans.some(({ isEvidence }) => isEvidence)) this.onlyEvidence = false;
+    this.sought = spans.findLast(({ isEvidence }) => isEvidence) ?? spans[0];
+    this.select(items.length === 1 ? items[0] : undefined);
+  }
+
+  /** Finds the calls that contain the text, and the call that it names, as "call 30" or "30" does. */
+  search(query: string): void {
+    const text = query.trim();
+    const named = Number(/^(?:call\s*)?(\d+)$/i.exec(text)?.[1]);
+    const matches = ({ id, request, answer }: Operation): boolean =>
+      id === named || request.includes(text) || answer.includes(text);
+    this.query = query;
+    this.found = text === "" ? undefined : new Set(this.calls.filter(matches).map(({ id }) => id));
     this.#onChange();
   }
 
   showOnlyEvidence(onlyEvidence: boolean): void {
     this.onlyEvidence = onlyEvidence;
     this.#onChange();
-  }
-
-  *#idsOf(text: string): Iterable<number> {
-    for (const { operations } of this.data.clients) {
-      for (const { id, request, answer } of operations) {
-        if (request.includes(text) || answer.includes(text) || String(id) === text) yield id;
-      }
-    }
   }
 }
