@@ -10,12 +10,9 @@ import { gunzipSync } from "node:zlib";
 import { type Browser, chromium, type Locator, type Page } from "playwright-core";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { programNamed } from "../../../chaos/cluster/programs.ts";
-import { at, scenario } from "../../../index.ts";
 import type { Timeline } from "../../../reports/explain/history/timeline.ts";
-import { pageOf } from "../../../reports/page/page.ts";
 import { writeRun } from "../../../sim/cli/write-run-command.ts";
 import { scopes } from "../../../sim/scopes/scopes.ts";
-import { runScenario } from "../../../sim.ts";
 import { printedBy } from "../../kit/printed.ts";
 import { run } from "../../kit/run-command.ts";
 import { temporaryFolder } from "../../kit/temporary-folder.ts";
@@ -212,14 +209,13 @@ describe.skipIf(process.env["CI"] !== "true" && executablePath === undefined)("i
 
   test("a node of a server without a leader has no role after its pause", async () => {
     const target = join(import.meta.dirname, "../../sim/node/in-process/courier.mjs");
-    const faults = [at(200).pause("n2"), at(400).resume("n2")];
-    const [result] = await runScenario(scenario({ name: "pause", durationMs: 1_000 }), {
-      target: `${target}:mode=correct`,
-      faults,
-      out: temporaryFolder(),
+    const out = temporaryFolder({
+      "pause.ts": `import { at, scenario } from "faultline";
+        export default scenario({ name: "pause", durationMs: 1000, faults: [at(200).pause("n2"), at(400).resume("n2")] });`,
     });
-    const path = temporaryFolder({ "report.html": pageOf(result ?? expect.fail("one seed was asked for")) });
-    const page = await open(join(path, "report.html"));
+    const words = ["--from", join(out, "pause.ts"), "--target", `${target}:mode=correct`, "--seed", "1", "--json"];
+    const { stdout } = await faultline("sim", ...words, "--out", join(out, "runs"));
+    const page = await open(join(JSON.parse(stdout).run, "report.html"));
     await page.locator("[data-ready]").waitFor();
     const packed = (await page.locator("#lanes-data").textContent()) ?? "";
     const { members }: Timeline = JSON.parse(gunzipSync(Buffer.from(packed, "base64")).toString());
