@@ -82,7 +82,7 @@ const commands: readonly Command[] = [
   {
     name: "init",
     group: "Test your own software",
-    purpose: "write a first test of TypeScript nodes, a server, services or a program, or a nodes file",
+    purpose: "write a first test of TypeScript nodes, a server, services or a program, a nodes file, or a pipeline",
     run: async (argv) => (await real()).init(argv),
   },
   {

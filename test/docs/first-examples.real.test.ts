@@ -4,10 +4,28 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { expectFirstExampleToWork, expectToWork, firstExampleOf, manualPage } from "../kit/readme-commands.ts";
+import {
+  commandsOf,
+  expectFirstExampleToWork,
+  expectToWork,
+  firstExampleOf,
+  manualPage,
+} from "../kit/readme-commands.ts";
 import { raftKvFolder } from "../real-bugs/raft-kv-mistakes.ts";
 
-test.each(["seeds.md", "ci.md"])("the first example of %s works", (page) => expectFirstExampleToWork(page));
+test("the first example of seeds.md works", () => expectFirstExampleToWork("seeds.md"));
+
+test("the examples of ci.md write the workflow that the page shows, and merge two shards", async () => {
+  const blocks = [...manualPage("ci.md").matchAll(/^```(?:console|yaml)\n(.*?)^```/gms)].map(([, text = ""]) => text);
+  const [init = "", workflow = "", shards = ""] = blocks;
+  await expectToWork(
+    [...commandsOf(init), { text: "diff shown .github/workflows/*", output: [] }],
+    {},
+    { shown: workflow },
+  );
+  expect(shards).toContain("faultline merge");
+  await expectToWork(commandsOf(shards));
+});
 
 test("the first example of histories.md finds its violation, and writes a page", () =>
   expectToWork([...firstExampleOf("histories.md").commands, { text: "grep -q violated page.html", output: [] }]));

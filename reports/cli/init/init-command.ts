@@ -1,14 +1,17 @@
 /*
- * faultline init writes a first folder of test commands, a first store file, or a nodes file.
+ * faultline init writes a first folder of test commands, a first store file, a nodes file, or a pipeline for CI.
  */
 
 import { closeSync, lstatSync, openSync, readdirSync, rmSync, writeFileSync } from "node:fs";
-import { dirname, join, normalize } from "node:path";
+import { findPackageJSON } from "node:module";
+import { dirname, join, normalize, resolve } from "node:path";
 import { namesStore } from "../../../scenarios/targets/store/store-name.ts";
 import { newCommand, runVerb } from "../../host/command.ts";
 import { faultlineLine } from "../../host/command-line.ts";
 import { exitCodes, UsageError } from "../../host/exit-code.ts";
 import { createDirectory, writingTo } from "../../host/output.ts";
+import { unlessFailsWith } from "../../host/paths.ts";
+import { hasTestScript, pipelineOf, pipelinePath } from "./pipeline.ts";
 import { coreTemplate, folderTemplate, inProcessTemplate, servicesTemplate, storeTemplate } from "./templates.ts";
 
 interface NewFile {
@@ -30,6 +33,7 @@ export type DiscoverNodes = (host: {
 }) => Promise<NodesDraft>;
 
 interface InitFlags {
+  readonly ci?: boolean;
   readonly core?: boolean;
   readonly inProcess?: boolean;
   readonly services?: boolean;
@@ -37,7 +41,17 @@ interface InitFlags {
   readonly unit?: string;
 }
 
-const withVitest = (): string => "npm install -D vitest fast-check && npx vitest run";
+/** The command that installs those packages that a module in this folder cannot import. Empty if none is missing. */
+function installing(names: readonly string[], folder: string): string[] {
+  const importer = resolve(folder, "module.ts");
+  const missing = names.filter(
+    (name) => unlessFailsWith(["ERR_MODULE_NOT_FOUND"], () => findPackageJSON(name, importer)) === undefined,
+  );
+  return missing.length === 0 ? [] : [`npm install -D ${missing.join(" ")}`];
+}
+
+const withVitest = (target: string): string =>
+  [...installing(["vitest", "fast-check"], target), "npx vitest run"].join(" && ");
 const simulating = (target: string, ...flags: string[]): string => faultlineLine(["sim", ...flags, "--target", target]);
 
 /** The examples that a flag selects. Each is a folder. */
@@ -60,28 +74,42 @@ Examples:
   faultline init kv.ts
   faultline init --in-process register
   faultline init --core paxos
+  faultline init --ci register/kv.ts
   faultline init --nodes admin@etcd1 staging.yaml
 `;
 
 /** @param argv after the command @returns the exit code of the process */
 export function runInit(argv: readonly string[], discover: DiscoverNodes): Promise<number> {
   const program = newCommand("faultline init")
-    .description("Writes a first crash test, test of services, store file or nodes file. It never overwrites a file.")
-    .argument("<NAME>", "a new or empty folder, or a new file that ends in .ts (with --nodes, in .yaml)")
+    .description(
+      "Writes a first crash test, test of services, store file, nodes file or pipeline. It never overwrites a file.",
+    )
+    .argument(
+      "<NAME>",
+      "a new or empty folder, or a new file that ends in .ts (with --nodes, in .yaml); with --ci, your store file",
+    )
     .option("--services", "write a test of services, whose example needs Redis")
     .option("--in-process", "write a folder with nodes in TypeScript, their store file and a test for vitest")
     .option("--core", "write a folder with a protocol without I/O, its thin server, and tests of both")
+    .option(
+      "--ci",
+      "write a workflow for GitHub Actions: tests and kept plans on each pull request, a search each night",
+    )
     .option("--nodes <login>", "write the nodes file of your etcd cluster; it only reads this one host, over ssh")
     .option("--unit <name>", "with --nodes: the unit, container or static pod, if the host runs several members")
     .addHelpText("after", examples);
   return runVerb(program, argv, (name: string, flags: InitFlags) => {
     const { nodes: login, unit } = flags;
     const chosen = (["inProcess", "core", "services"] as const).filter((it) => flags[it]).map((it) => folders[it]);
-    const given = [...chosen.map(({ flag }) => flag), ...(login === undefined ? [] : ["--nodes"])];
+    const given = [
+      ...chosen.map(({ flag }) => flag),
+      ...(flags.ci ? ["--ci"] : []),
+      ...(login === undefined ? [] : ["--nodes"]),
+    ];
     if (given.length > 1) throw new UsageError(`${given.join(" and ")} write different examples; give only one`);
     if (login === undefined) {
       if (unit !== undefined) throw new UsageError("--unit applies only to a nodes file; add --nodes USER@HOST");
-      return init(name, chosen[0]);
+      return flags.ci ? initPipeline(name) : init(name, chosen[0]);
     }
     return initNodes(name, () => discover({ login, unit }));
   });
@@ -90,14 +118,30 @@ export function runInit(argv: readonly string[], discover: DiscoverNodes): Promi
 async function initNodes(path: string, draft: () => Promise<NodesDraft>): Promise<number> {
   if (!/\.ya?ml$/.test(path))
     throw new UsageError(`"${path}": the nodes file is in YAML; give a name such as staging.yaml`);
-  if (writingTo(path, () => lstatSync(path, { throwIfNoEntry: false })) !== undefined) throw existsAlready(path);
+  if (isTaken(path)) throw existsAlready(path);
   const { text, remarks } = await draft();
   createAll([{ path, text, mode: 0o666 }]);
   const next = faultlineLine(["drill", "leader-killed", "--target", `nodes:${path}`, "--dry-run"]);
-  const lines = [{ label: "wrote", text: path }, ...remarks, { label: "next", text: next }];
+  return report([path], next, remarks);
+}
+
+function initPipeline(storeFile: string): number {
+  const usesVitest = !hasTestScript();
+  const text = pipelineOf(storeFile, { usesVitest });
+  if (isTaken(pipelinePath)) throw new UsageError(`${pipelinePath} exists already: edit it, or move it aside`);
+  createAll([{ path: pipelinePath, text, mode: 0o666 }]);
+  const commit = "commit the workflow with package-lock.json and Faultline's packed file, which npm ci needs";
+  return report([pipelinePath], [...installing(usesVitest ? ["vitest"] : [], "."), commit].join(", then "));
+}
+
+function report(written: readonly string[], next: string, remarks: NodesDraft["remarks"] = []): number {
+  const lines = [...written.map((text) => ({ label: "wrote", text })), ...remarks, { label: "next", text: next }];
   process.stdout.write(lines.map((line) => `${line.label.padEnd(9)}${line.text}\n`).join(""));
   return exitCodes.passed;
 }
+
+const isTaken = (path: string): boolean =>
+  writingTo(path, () => lstatSync(path, { throwIfNoEntry: false })) !== undefined;
 
 const existsAlready = (name: string) => new UsageError(`${name} exists already: give another name, or move it aside`);
 
@@ -129,8 +173,8 @@ function init(name: string, folder: Folder | undefined): number {
   const next = isStore
     ? `fill in its three numbered parts, then run ${faultlineLine(["sim", "--search-runs", "10", "--target", target])}`
     : (folder?.next ?? simulating)(target);
-  process.stdout.write(`${files.map((file) => `wrote    ${file.path}\n`).join("")}next     ${next}\n`);
-  return exitCodes.passed;
+  const written = files.map((file) => file.path);
+  return report(written, next);
 }
 
 /** Creates all files or none. It renames nothing, because that would replace a file that has appeared meanwhile. */

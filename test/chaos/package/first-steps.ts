@@ -11,6 +11,7 @@ import { beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { type Command, commandsOf, firstUses, manualPage, readme, shells } from "../../kit/readme-commands.ts";
 import { examples } from "./examples.ts";
 import { combinationsTest, typedUses } from "./fast-check-files.ts";
+import { describePipeline } from "./pipeline.ts";
 import { UserProject } from "./user-project.ts";
 
 export interface Setting {
@@ -118,6 +119,10 @@ export function describeFirstSteps(settingOf: () => Setting): void {
 
     describeFastCheck(() => project);
   });
+
+  describe("the pipeline of init --ci", { timeout: stepMsMax }, () =>
+    describePipeline(() => newProject("pipeline"), stepMsMax),
+  );
 }
 
 function describeFastCheck(projectOf: () => UserProject): void {

@@ -12,11 +12,13 @@ const ownVariable = /^(?:VITEST|NODE_(?:PATH|ENV)$|FORCE_COLOR$|npm_(?!config_(?
 export class UserProject {
   readonly cwd: string;
   readonly env: NodeJS.ProcessEnv;
+  readonly #programs: readonly string[];
 
   /** @param programs directories that come first in PATH */
   constructor(cwd: string, programs: readonly string[]) {
     const inherited = (process.env["PATH"] ?? "").split(delimiter).filter((path) => !path.includes("node_modules"));
     this.cwd = cwd;
+    this.#programs = programs;
     this.env = {
       ...Object.fromEntries(Object.entries(withCertificates()).filter(([name]) => !ownVariable.test(name))),
       PATH: [...programs, ...inherited].join(delimiter),
@@ -31,6 +33,18 @@ export class UserProject {
       commands.map((command) => (typeof command === "string" ? { text: command, output: [] } : command)),
       this,
     );
+  }
+
+  /** Commits all files, and returns a fresh clone beside the project. */
+  async clone(name: string): Promise<UserProject> {
+    const clone = new UserProject(`${this.cwd}-${name}`, this.#programs);
+    await this.run(
+      "git init -q",
+      "git add -A",
+      `git -c user.name=a -c user.email=a@example.com commit -qm ${name}`,
+      `git clone -q . '${clone.cwd}'`,
+    );
+    return clone;
   }
 
   read(path: string): string {
