@@ -23,6 +23,9 @@ export function shownEventsOfJepsen(calls: JepsenCalls, mask: Mask = (text) => t
   return placed.sort(([a], [b]) => a - b).map(([, event]) => event);
 }
 
+/** ":start-partition :majority" → "start-partition". */
+export const nemesisAction = (detail: string): string => /[\w-]+/.exec(detail)?.[0] ?? "";
+
 type Placed = readonly [position: number, event: ShownEvent];
 
 function eventsOf(

@@ -11,6 +11,7 @@ import { returnText, watchText } from "../../../scenarios/history/operation-text
 import type { TraceEvent } from "../../../scenarios/history/trace.ts";
 import { isRepairName } from "../../../scenarios/plan/faults/faults.ts";
 import { ActiveFaults, asOutage, type FaultPeriod } from "../../../scenarios/verdict/fault-periods.ts";
+import { nemesisAction } from "./jepsen-events.ts";
 import { type MemberLane, memberLanes } from "./members.ts";
 import { pairOperations, type ShownPair } from "./pairs.ts";
 import { programText, type ShownEvent, watcherOf, watchReplyText } from "./shown-history.ts";
@@ -119,9 +120,6 @@ export function timelineOf(
 /** A history records a setting that its target lacks as a skipped fault. The page lists it under "Not tested". */
 export const faultEventsOf = (history: readonly ShownEvent[]): FaultEvent[] =>
   history.filter((event) => event.type === "fault").filter(({ fault }) => fault !== "setting");
-
-/** ":start-partition :majority" → "start-partition". */
-const nemesisAction = (detail: string): string => /[\w-]+/.exec(detail)?.[0] ?? "";
 
 function processLanes(history: readonly ShownEvent[]): ProcessLane[] {
   const { members = [] } = history.find((event) => event.type === "meta") ?? {};

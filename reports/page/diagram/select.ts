@@ -42,6 +42,8 @@ const kindWeights: { readonly [Kind in TraceKind]: number } = {
 const weights = {
   evidence: 1_000,
   step: 70,
+  /** The few events of a nemesis that are steps stay, even if the evidence alone would fill the diagram. */
+  nemesisStep: 3_000,
   /** A log line that is a step gets this too, so that the calls which only make a log longer are left out first. */
   loggedStep: 60,
   leader: 90,
@@ -94,9 +96,14 @@ export function selectEvents(events: readonly RunEvent[], subject: Subject): Sel
     [...stepNumbers.keys()].filter((index) => events[index]?.isRoutine),
     -weights.routine,
   );
+  add(
+    [...stepNumbers.keys()].filter((index) => events[index]?.fault?.name === "nemesis"),
+    weights.nemesisStep,
+  );
   const untoldStalls = [...earlier.keys()].filter((at) => earlier[at]?.fault?.name === "stall" && !stepNumbers.has(at));
   add(untoldStalls, weights.routine);
-  if (violation === undefined) return { shown: heaviest(events, weighed, rowsMax), evidence, stepNumbers };
+  if (violation === undefined)
+    return { shown: heaviest(events, weighed, { rowsMax, favoursEnd: false }), evidence, stepNumbers };
   add(causesOf(events, evidence), weights.cause);
   const marked = evidence.size > 0 ? evidence : lastAct(events, violation);
   add(marked, weights.evidence);
@@ -108,7 +115,12 @@ export function selectEvents(events: readonly RunEvent[], subject: Subject): Sel
   );
   const required = [...stepNumbers].flatMap(([index, number]) => (subject.required?.includes(number - 1) ? index : []));
   return {
-    shown: heaviest(events, weighed, rowsMax, required.length > 0 ? [...required, ...marked] : []),
+    shown: heaviest(
+      events,
+      weighed,
+      { rowsMax, favoursEnd: true },
+      required.length > 0 ? [...required, ...marked] : [],
+    ),
     evidence: marked,
     stepNumbers,
   };
@@ -259,11 +271,15 @@ function chainBefore(
 export const placeOf = (event: RunEvent | undefined): string | undefined =>
   event?.kind === "receive" || event?.kind === "request" ? event.to : event?.lane;
 
-/** A call is drawn with its answer, or not at all. Events without any weight stay out even if there is room. */
+/**
+ * A call is drawn with its answer, or not at all. Events without any weight stay out even if there is room.
+ *
+ * @param room.favoursEnd the later of two equal events wins. Far from a failure, all faults have the same weight
+ */
 function heaviest(
   events: readonly RunEvent[],
   weighed: readonly number[],
-  rowsMax: number,
+  { rowsMax, favoursEnd }: { readonly rowsMax: number; readonly favoursEnd: boolean },
   required: readonly number[] = [],
 ): number[] {
   const weightOf = (index: number): number => weighed[index] ?? 0;
@@ -276,7 +292,7 @@ function heaviest(
   const groupOf = (index: number): number[] => ofCall.get(events[index]?.call ?? -1) ?? [index];
   const shown = new Set(required.flatMap(groupOf));
   const clients = new Set([...shown].flatMap((index) => clientOf(events[index]) ?? []));
-  for (const index of candidates.sort((a, b) => weightOf(b) - weightOf(a) || a - b)) {
+  for (const index of candidates.sort((a, b) => weightOf(b) - weightOf(a) || (favoursEnd ? b - a : a - b))) {
     if (shown.size >= rowsMax) break;
     const group = groupOf(index);
     const client = clientOf(events[group[0] ?? index]);
