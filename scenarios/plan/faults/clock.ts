@@ -7,6 +7,10 @@ import { percentText, row, target } from "./row.ts";
 const jumpText = (members: string, byMs: number | undefined): string =>
   `the clock of ${members} jumps${byMs ? ` ${byMs < 0 ? "back" : "ahead"} by ${Math.abs(byMs)} ms` : ""}`;
 
+/** For example "runs 62 % slower". */
+export const driftText = (ppm: number): string =>
+  ppm === 0 ? "runs at its normal speed" : `runs ${percentText(Math.abs(ppm))} ${ppm < 0 ? "slower" : "faster"}`;
+
 export const clockFaults = {
   clockJump: row({
     meaning: "A node's clock jumps ahead or back.",
@@ -33,8 +37,7 @@ export const clockFaults = {
   clockDrift: row({
     meaning: "A node's clock runs fast or slow.",
     fields: { target, ppm: driftPpm },
-    phrase: ({ members, ppm }) =>
-      `the clock of ${members} ${ppm ? `runs ${percentText(Math.abs(ppm))} ${ppm < 0 ? "slower" : "faster"}` : ppm === 0 ? "runs at its normal speed" : "changes its speed"}`,
+    phrase: ({ members, ppm }) => `the clock of ${members} ${ppm === undefined ? "changes its speed" : driftText(ppm)}`,
     isNeutral: ({ ppm }) => ppm === 0,
     needs: "clockDrift",
     traits: { kind: "clockDrift", stores: true, effect: "made", blame: "none", isDelay: false, starts: false },

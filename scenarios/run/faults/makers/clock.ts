@@ -2,7 +2,7 @@
  * Makes the faults of a member's clock.
  */
 
-import type { clockFaults } from "../../../plan/faults/clock.ts";
+import { type clockFaults, driftText } from "../../../plan/faults/clock.ts";
 import { computed } from "../../work.ts";
 import { type Makers, onMember } from "./maker.ts";
 
@@ -23,7 +23,7 @@ export const clockMakers: Makers<keyof typeof clockFaults> = {
   clockDrift: onMember((name, { ppm }, { machines }) =>
     computed(() => {
       machines.driftClock(name, ppm);
-      return `its clock runs ${ppm} ppm faster`;
+      return `its clock ${driftText(ppm)}`;
     }),
   ),
 };

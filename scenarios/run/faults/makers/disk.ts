@@ -8,7 +8,10 @@ import type { Work } from "../../work.ts";
 import { described, lacking, type Makers, onMember, type Run } from "./maker.ts";
 
 const slowDisk = onMember<FaultOf<"slowDisk" | "slowFile">>((name, fault, { machines }) =>
-  described(machines.slowDisk(name, fault), `each ${callText(fault)} takes ${fault.byMs} ms longer`),
+  described(
+    machines.slowDisk(name, fault),
+    `each ${callText(fault)} ${fault.byMs === 0 ? "is fast again" : `takes ${fault.byMs} ms longer`}`,
+  ),
 );
 
 const failDisk = onMember<FaultOf<"failSync" | "failFile" | "failRead">>((name, fault, run) => {
