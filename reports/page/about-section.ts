@@ -33,14 +33,13 @@ export function aboutSection(run: PicturedRun): string {
 }
 
 function factsOf(run: PicturedRun): readonly (readonly [name: string, value: string | undefined])[] {
-  const { unavailableMs, simulatedMs, events } = run;
+  const { unavailableMs, simulatedMs } = run;
   return [
     [
       run.scope === undefined ? "calls" : "steps",
       ranCommands(run) ? undefined : countText(callCountOf(tallyOfRun(run), run.operations)),
     ],
     ["simulated time", simulatedMs === undefined ? undefined : durationText(simulatedMs)],
-    ["events", events === undefined ? undefined : countText(events)],
     ["took", durationText(run.wallMs)],
     ["digest", run.digest],
     ["made by", run.tool === toolVersion ? undefined : run.tool],

@@ -135,6 +135,7 @@ export function faultSection(faults: readonly FaultEvent[], label: string, { sta
   });
   return [
     `<h2 id="faults">Faults${label}</h2>`,
+    '<p class="quiet">The table also lists repairs and skipped faults, so it can have more rows than there are faults with an effect.</p>',
     htmlTable(columns, rows),
     faults.length > faultsShownMax
       ? `<p class="quiet">${countText(faults.length - faultsShownMax)} more are in history.jsonl.</p>`
