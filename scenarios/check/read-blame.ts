@@ -3,8 +3,9 @@
  * writes and comparisons, whatever the other reads show. For example, puts of A and B overlap, n3 then returns A, and n2
  * returns B. Either read can be wrong, unless a failed comparison with A shows that B is the newer value.
  */
-import { opText, quoteBytes } from "../history/operation-text.ts";
+import { opText } from "../history/operation-text.ts";
 import { mayWrite, type Op } from "../history/operations.ts";
+import { quoteValue } from "../workloads/texts.ts";
 import type { Decision } from "./order/linearizable.ts";
 import type { Proof, ReplacedRead } from "./replaced-reads.ts";
 import type { Violation } from "./verdict.ts";
@@ -65,7 +66,7 @@ function resultText(op: Op): string {
   const when = timeText(op.retMs, op);
   if (op.answer?.op !== "range") return `${opText(op)} was acknowledged${when}`;
   const [found] = op.answer.kvs;
-  return `${opText(op)} returned ${found === undefined ? "no such key" : quoteBytes(found.value)}${when}`;
+  return `${opText(op)} returned ${found === undefined ? "no such key" : quoteValue(found.value)}${when}`;
 }
 
 /** Some formats record no times. */

@@ -154,7 +154,10 @@ export interface LongestOrder {
   readonly last: readonly CallText[];
   /** The state after them, as far as the rejected calls concern it. */
   readonly state: string;
-  /** The answered calls that real time or their revisions allow as the next one. */
+  /**
+   * The answered calls that real time or their revisions allow as the next one. The order cannot go on without the first
+   * one. The others can be correct, because a later call may precede them.
+   */
   readonly rejected: readonly (CallText & { readonly reason: string })[];
 }
 

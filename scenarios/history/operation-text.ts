@@ -5,7 +5,7 @@
 import { firstWords } from "../../core/text.ts";
 import { storeWorkloadOf } from "../workloads/index.ts";
 import { staleCompare } from "../workloads/registers/calls.ts";
-import { listShownMax, quoteBytes, valueBeside } from "../workloads/texts.ts";
+import { listShownMax, quoteBytes, quoteValue, valueBeside } from "../workloads/texts.ts";
 import { authText } from "./auth-text.ts";
 import type {
   CompareOperation,
@@ -53,7 +53,7 @@ export function operationText(operation: Operation): string {
     case "put":
       return [
         `put ${quoteBytes(operation.key)}`,
-        operation.ignoreValue ? " keeping its value" : ` = ${quoteBytes(operation.value)}`,
+        operation.ignoreValue ? " keeping its value" : ` = ${quoteValue(operation.value)}`,
         operation.ignoreLease ? " keeping its lease" : "",
         operation.lease ? ` lease ${operation.lease}` : "",
       ].join("");
@@ -102,7 +102,7 @@ const compareWords = { equal: "=", greater: ">", less: "<", notEqual: "≠" } as
 
 export function compareText(compare: CompareOperation): string {
   const operand =
-    typeof compare.operand === "string" && compare.target === "value" ? quoteBytes(compare.operand) : compare.operand;
+    typeof compare.operand === "string" && compare.target === "value" ? quoteValue(compare.operand) : compare.operand;
   return `${compare.target}(${rangeText(compare)}) ${compareWords[compare.result]} ${operand}`;
 }
 
@@ -121,7 +121,8 @@ export function kvText(kv: HistoryKeyValue | undefined, other?: HistoryKeyValue)
     if (kv.lease !== other.lease && kv.lease !== "" && other.lease !== "") fields.push(`lease ${kv.lease}`);
   }
   const numbers = fields.length === 0 ? "" : ` (${fields.join(", ")})`;
-  return `${quoteBytes(kv.key)} = ${valueBeside(kv.value, other?.value ?? kv.value)}${numbers}`;
+  const value = other === undefined ? quoteValue(kv.value) : valueBeside(kv.value, other.value);
+  return `${quoteBytes(kv.key)} = ${value}${numbers}`;
 }
 
 /** Joins the first few texts, and counts the others. */

@@ -2,6 +2,8 @@
  * Texts of calls and values that all workloads share.
  */
 
+import { crc32c, utf8Encode } from "../../core/index.ts";
+
 export const listShownMax = 6;
 
 /** A well-formed character of UTF-8 outside ASCII (RFC 3629 §4), or else one character that may need an escape. */
@@ -48,6 +50,21 @@ export function quoteBytes(bytes: string, shownMax = 64, length = bytes.length):
     .join("");
   return length > shownMax ? `"${escaped}…" (${length} bytes)` : `"${escaped}"`;
 }
+
+/**
+ * Follows a value that is cut, so that two values with the same beginning look different. The end of the value cannot
+ * serve for that, because the mask of secrets recognizes only the beginning of a secret that is cut.
+ */
+export const checksumText = (whole: string): string =>
+  ` #${(crc32c(utf8Encode(whole)) >>> 16).toString(16).padStart(4, "0")}`;
+
+/** Whether two texts of values differ at most in their checksums. */
+export const looksAlike = (one: string, other: string): boolean =>
+  one.replace(/ #[\da-f]{4}$/, "") === other.replace(/ #[\da-f]{4}$/, "");
+
+/** As {@link quoteBytes}, with the checksum of a value that it cuts. */
+export const quoteValue = (bytes: string, shownMax = 64): string =>
+  quoteBytes(bytes, shownMax) + (bytes.length > shownMax ? checksumText(bytes) : "");
 
 /** As {@link quoteBytes}, without a cut. Keys often differ only at their end. */
 export const quoteKey = (bytes: string): string => quoteBytes(bytes, Number.POSITIVE_INFINITY);

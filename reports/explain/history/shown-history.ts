@@ -13,6 +13,7 @@ import type {
 } from "../../../scenarios/history/history.ts";
 import { operationText, quoteBytes, returnText } from "../../../scenarios/history/operation-text.ts";
 import { type Mask, withMask } from "../../../scenarios/secrets/mask.ts";
+import { quoteValue } from "../../../scenarios/workloads/texts.ts";
 import { withCredibleTerms } from "./polled-roles.ts";
 
 export interface ShownCall extends Pick<CallEvent, "type" | "id" | "client" | "atMs" | "member"> {
@@ -67,7 +68,7 @@ export function watchReplyText({ canceled, created, compactRevision, revision, e
     .slice(0, eventsShownMax)
     .map(({ type, kv }) =>
       type === "put"
-        ? `put ${quoteBytes(kv.key, 32)} = ${quoteBytes(kv.value, 32)} @${kv.modRevision}`
+        ? `put ${quoteBytes(kv.key, 32)} = ${quoteValue(kv.value, 32)} @${kv.modRevision}`
         : `delete ${quoteBytes(kv.key, 32)} @${kv.modRevision}`,
     );
   const more = events.length - shown.length;

@@ -2,7 +2,7 @@
  * The horizontal layout of a diagram: where each lane is, and where a text fits. Node cannot measure text, so widths are
  * estimated from the kinds of characters.
  */
-import { firstWords } from "../../../core/text.ts";
+import { firstWords, lastWords } from "../../../core/text.ts";
 
 export const linePx = 13;
 /** The widths of a label's characters in DejaVu Sans, which is wider than the other usual fonts. The first match counts. */
@@ -21,6 +21,8 @@ const pxOf = (character: string): number =>
   characterWidths.find(([kind]) => kind.test(character))?.[1] ?? otherCharacterPx;
 /** How much wider than a plain label the style sheet makes a text. */
 export const scales = { plain: 1, bold: 1.15, name: 1.09, time: 0.92, summary: 0.95 } as const;
+/** A label that is too long keeps so many characters of its end, where long values often differ. */
+const endLength = 12;
 const columnMinPx = 21;
 const laneGapPx = 5;
 const summaryMinPx = 66;
@@ -62,7 +64,7 @@ export class Grid {
   /** A text in the middle of these lanes, or of all. It may reach over other lanes, but stays in the diagram. */
   block(text: string, lanes: readonly string[], linesMax: number, scale: number): TextBlock {
     const roomPx = this.widthPx - this.leftPx - 14;
-    const lines = wrap(text, Math.min(roomPx / scale, 640), linesMax);
+    const lines = wrap(text, Math.min(roomPx / scale, 640), linesMax, endLength);
     const widthPx = widthOf(lines, scale);
     const xs = (lanes.length === 0 ? this.#names : lanes).map((lane) => this.xOf(lane));
     const middle = xs.length === 0 ? this.widthPx / 2 : (Math.min(...xs) + Math.max(...xs)) / 2;
@@ -97,13 +99,16 @@ function fittingLength(text: string, roomPx: number): number {
   return length;
 }
 
-/** Breaks at spaces or underscores where there are any. Text beyond the last line becomes an ellipsis. */
-function wrap(whole: string, roomPx: number, linesMax: number): string[] {
+/** Breaks at spaces or underscores where there are any. Text beyond the last line becomes an ellipsis, except its `kept` last characters. */
+function wrap(whole: string, roomPx: number, linesMax: number, kept = 0): string[] {
   const text = whole.replace(/\s+/g, " ").trim();
   const lengthMax = fittingLength(text, roomPx);
   if (text.length === lengthMax) return [text];
-  if (linesMax === 1) return [`${firstWords(text, fittingLength(text, roomPx - pxOf("…")))}…`];
+  if (linesMax === 1) {
+    const rest = `…${lastWords(text, kept).toWellFormed()}`;
+    return [firstWords(text, fittingLength(text, roomPx - widthOf([rest], scales.plain))) + rest];
+  }
   const space = text.includes(" ") ? text.lastIndexOf(" ", lengthMax) : text.lastIndexOf("_", lengthMax - 1) + 1;
   const end = space > lengthMax / 3 ? space : lengthMax;
-  return [text.slice(0, end), ...wrap(text.slice(end), roomPx, linesMax - 1)];
+  return [text.slice(0, end), ...wrap(text.slice(end), roomPx, linesMax - 1, kept)];
 }

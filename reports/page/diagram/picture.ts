@@ -56,7 +56,6 @@ const stepsShownMax = 13;
 /** The steps and the end of the longest legal order share the first screen. */
 const itemsBesideMax = 14;
 const orderShownMin = 3;
-const rejectedShownMax = 3;
 const callLengthMax = 140;
 
 const verdictMarks = { holds: "✓", violated: "✗", unknown: "?" } as const;
@@ -329,11 +328,10 @@ function orderList(
   stepCount: number,
   blamed: readonly number[],
 ): Child {
-  const endsElsewhere = rejected.length > 0 && !rejected.some(({ call }) => blamed.includes(call));
+  const endsElsewhere = rejected.slice(0, 1).some(({ call }) => !blamed.includes(call));
   const item = (text: string, note?: Child) => element("li", {}, shortened(text, callLengthMax), note);
   const reasons = rejected.map(({ text, reason }) => item(text, element("small", {}, ` ${shortened(reason)}`)));
-  const [first, further] = [reasons.slice(0, rejectedShownMax), reasons.slice(rejectedShownMax)];
-  const rejectedList = (items: Child) => element("ul", { class: "order rejected" }, items);
+  const [first, further] = [reasons.slice(0, 1), reasons.slice(1)];
   const shown = last.slice(-Math.max(orderShownMin, itemsBesideMax - stepCount - 2 * first.length));
   return [
     element("h2", {}, `Longest legal order: ${amountText(length, "call")}`),
@@ -344,8 +342,16 @@ function orderList(
     ),
     element("p", { class: "state" }, element("b", {}, "Then: "), shortened(state)),
     element("h2", {}, "No next call fits"),
-    first.length === 0 ? element("p", {}, "No call is left that can write the next revision.") : rejectedList(first),
-    further.length > 0 && element("details", {}, element("summary", {}, "Further calls"), rejectedList(further)),
+    first.length === 0
+      ? element("p", {}, "No call is left that can write the next revision.")
+      : element("ul", { class: "order rejected" }, first),
+    further.length > 0 &&
+      element(
+        "details",
+        {},
+        element("summary", {}, "Other open calls, which may fit later"),
+        element("ul", { class: "order" }, further),
+      ),
     endsElsewhere &&
       element(
         "p",

@@ -17,7 +17,7 @@ import {
   type Step,
 } from "../../history/operations.ts";
 import { ranOnNodes } from "../../history/tested.ts";
-import { quoteBytes, quoteKey } from "../../workloads/texts.ts";
+import { quoteKey, quoteValue } from "../../workloads/texts.ts";
 import type { CheckContext } from "../context.ts";
 import type { CheckResult, Violation } from "../verdict.ts";
 import { resultOfLostWrites } from "./lost-writes.ts";
@@ -72,7 +72,7 @@ export function checkDurable(context: CheckContext): CheckResult {
 function lostWrite(history: CompactHistory, key: number, write: LastWrite, read: FinalRead): Violation | undefined {
   const { revision } = write.op;
   const shown = read.kv;
-  const what = write.value === undefined ? "delete" : `value ${quoteBytes(write.value)}`;
+  const what = write.value === undefined ? "delete" : `value ${quoteValue(write.value)}`;
   const calls = [write.op.id, read.op.id];
   const name = quoteKey(history.keys[key] ?? "");
   const lost = (actual: string): Violation => ({

@@ -4,11 +4,12 @@
  */
 
 import { counted } from "../../../core/text.ts";
-import { opText, quoteBytes } from "../../history/operation-text.ts";
+import { opText } from "../../history/operation-text.ts";
 import type { CompactHistory } from "../../history/operations.ts";
 import { workloads } from "../../workloads/index.ts";
 import { registers } from "../../workloads/registers/registers.ts";
 import { RegisterWrites } from "../../workloads/registers/writes.ts";
+import { quoteValue } from "../../workloads/texts.ts";
 import { type CheckResult, resultOf, type Violation, violationBy } from "../verdict.ts";
 import { callsOf } from "../workload-calls.ts";
 import { resultOfLostWrites } from "./lost-writes.ts";
@@ -30,7 +31,7 @@ export function checkStaleValues(history: CompactHistory): CheckResult {
     if (value === undefined || source.op !== "range" || source.rangeEnd !== undefined) return [];
     const calledAt = writes.writerOf(source.key, value)?.call;
     if (calledAt !== undefined && calledAt < op.ret) return [];
-    const text = `${opText(op)} returns ${quoteBytes(value)}, which no earlier call can have written`;
+    const text = `${opText(op)} returns ${quoteValue(value)}, which no earlier call can have written`;
     return [violationBy("unwritten-value", text, op)];
   });
   return resultOf(

@@ -8,7 +8,7 @@
 import { shellWord } from "../../../core/text.ts";
 import { type EdnValue, nil } from "../../history/text/edn-values.ts";
 import { shorten } from "../../history/text/records.ts";
-import { utf8Of } from "../../workloads/texts.ts";
+import { checksumText, quoteValue, utf8Of } from "../../workloads/texts.ts";
 import { checkIndependentKeys, type RecordedKey } from "../order/values/independent-keys.ts";
 import { anyValue, type Change, type Condition, type KeyValue, noChange } from "../order/values/key-operation.ts";
 import { type DescribedOperation, valueText } from "../order/values/one-key.ts";
@@ -95,8 +95,9 @@ class Registers {
       }),
     );
     const textOf = (value: KeyValue): string => (typeof value === "number" ? this.#textOf(value) : stringText(value));
-    const bytesOf = (value: KeyValue): string =>
-      utf8Of(typeof value === "number" ? this.calls.values.text(value, Number.POSITIVE_INFINITY) : String(value));
+    const wholeOf = (value: EdnValue): string =>
+      calls.values.stringOf(value) ?? calls.values.text(value, Number.POSITIVE_INFINITY);
+    const bytesOf = (value: KeyValue): string => utf8Of(typeof value === "number" ? wholeOf(value) : String(value));
     return checkIndependentKeys({ initial: this.#keyValueOf(initial), keys, textOf, bytesOf }, stepsMax);
   }
 
@@ -167,7 +168,11 @@ class Registers {
   }
 
   #textOf(value: EdnValue): string {
-    return shorten(this.calls.values.text(value));
+    const { values } = this.calls;
+    const [string, whole] = [values.stringOf(value), values.text(value, Number.POSITIVE_INFINITY)];
+    const shown = shorten(whole);
+    if (shown === whole) return whole;
+    return string === undefined ? shown + checksumText(whole) : quoteValue(utf8Of(string));
   }
 }
 

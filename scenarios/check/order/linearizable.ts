@@ -14,7 +14,7 @@ import { unreachable } from "../../../core/index.ts";
 import { counted } from "../../../core/text.ts";
 import { opText } from "../../history/operation-text.ts";
 import { type CompactHistory, mayWrite, type Op, type Step, type WatchReplyAt } from "../../history/operations.ts";
-import { quoteBytes, quoteKey } from "../../workloads/texts.ts";
+import { quoteKey, quoteValue } from "../../workloads/texts.ts";
 import { explainingStepsMax, type VerdictWord, type Violation } from "../verdict.ts";
 import { otherClient } from "./replay-store.ts";
 import { longestOrder } from "./revisions/longest-order.ts";
@@ -242,7 +242,7 @@ function withoutWriter(history: CompactHistory, revision: number): string {
   const fact = facts[0];
   if (fact === undefined) return `revision ${revision} exists, but no operation can have written it`;
   const key = fact.kv?.key ?? history.keys[fact.key] ?? "?";
-  const what = fact.kv === undefined ? "deleted" : `put ${quoteBytes(fact.kv.value)} at`;
+  const what = fact.kv === undefined ? "deleted" : `put ${quoteValue(fact.kv.value)} at`;
   const refused = history.ops.find(
     (op) => op.outcome === "failed" && mayWrite(op.step) && fact.kv !== undefined && puts(op.step, fact.kv.value),
   );

@@ -4,7 +4,7 @@
  * Source: Perrin et al., "Causal Consistency: Beyond Memory", applied to the final state of each key.
  */
 import { counted } from "../../../core/text.ts";
-import { quoteBytes } from "../texts.ts";
+import { quoteValue } from "../texts.ts";
 import type { Anomaly, Call, FinalRead, FinalWrites } from "../workload.ts";
 import type { RegisterAnswer, RegisterRequest } from "./calls.ts";
 import type { CausalOrder, Link, Loss } from "./causal-order.ts";
@@ -47,7 +47,7 @@ export function mergedValuesOf(history: RegisterHistory, order: CausalOrder): Fi
   return { found, kept, wrong, judged, text };
 }
 
-const answerText = ({ value }: LastRead): string => (value === undefined ? "no such key" : quoteBytes(value));
+const answerText = ({ value }: LastRead): string => (value === undefined ? "no such key" : quoteValue(value));
 
 function lostWriteOf({ write, proof }: Loss, read: LastRead): Anomaly {
   const harm = write.request.op === "deleteRange" ? ", but the deleted key has returned" : " and is lost";

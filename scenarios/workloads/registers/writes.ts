@@ -4,7 +4,7 @@
  * Only the absence of a key has several sources: the beginning, and each delete.
  */
 import { counted } from "../../../core/text.ts";
-import { quoteBytes } from "../texts.ts";
+import { quoteValue } from "../texts.ts";
 import type { Anomaly, Call, Calls, FinalWrites } from "../workload.ts";
 import type { RegisterAnswer, RegisterRequest } from "./calls.ts";
 import { refusedWriterOf } from "./refusals.ts";
@@ -97,7 +97,7 @@ export class RegisterWrites {
 
 function valueText(writes: RegisterWrites, key: string, value: string | undefined): string {
   if (value === undefined) return "no such key";
-  const text = `value ${quoteBytes(value)}`;
+  const text = `value ${quoteValue(value)}`;
   if (writes.writerOf(key, value)) return `the earlier ${text}`;
   const other = writes.anyWriterOf(value);
   return other === undefined

@@ -249,4 +249,98 @@ describe.skipIf(process.env["CI"] !== "true" && executablePath === undefined)("i
     expect(await page.locator(".story").textContent()).toContain("process 1: read → nil");
     expect(await page.locator("aside").textContent()).toContain("No next call fits");
   });
+
+  async function openViolated(lines: readonly string[]): Promise<Page> {
+    const folder = temporaryFolder({ history: `${lines.join("\n")}\n` });
+    const file = join(folder, "page.html");
+    expect((await faultline("check", join(folder, "history"), "--report", file)).code).toBe(1);
+    return open(file);
+  }
+
+  test("the picture of a long Jepsen history has the latest faults, and an old one that still lasts", async () => {
+    const event = (ms: number, process: number | string, type: string, f: string, value: number | string) =>
+      `{:process ${process}, :type :${type}, :f :${f}, :value ${value}, :time ${ms * 1e6}}`;
+    const nemesis = (ms: number, f: string) => ["nil", ms].map((value) => event(ms, ":nemesis", "info", f, value));
+    const lines = Array.from({ length: 10_000 }, (_, round) => {
+      const ms = 6 * round;
+      return [
+        ...(ms === 600 ? nemesis(ms, "start-clock") : []),
+        ...(ms % 3_000 === 1_500 ? nemesis(ms, ms % 6_000 === 1_500 ? "stop" : "start") : []),
+        ...["invoke", "ok"].map((type, at) => event(ms + at, 0, type, "write", round)),
+        event(ms + 3, 1, "invoke", "read", "nil"),
+        event(ms + 4, 1, "ok", "read", ms === 42_000 ? round - 1 : round),
+      ];
+    });
+    const page = await openViolated(lines.flat());
+    const [old, ...latest] = ["start-clock 600", "start 34500", "stop 37500", "start 40500"].map(
+      (it) => `nemesis: :${it}`,
+    );
+    const drawn = await page.locator(".picture .wide .row.fault title").allTextContents();
+    expect([drawn[0], ...drawn.slice(-3)]).toEqual([old, ...latest]);
+    expect(await page.locator(".story .fault").allTextContents()).toEqual(
+      [old, ...latest.slice(1)].map((text = "") => expect.stringContaining(text)),
+    );
+  });
+
+  test.each([
+    [99, "it found 99, but the register has the value 2; no call had written the value that it found"],
+    [1, "it found 1, but the register has the value 2"],
+  ])("only the wrong read of %i has a cross, and no correct read that overlaps it", async (value, reason) => {
+    const write = (written: number) => [`0 :invoke :write ${written}`, `0 :ok :write ${written}`];
+    const page = await openViolated([
+      ...[1, 2].flatMap(write),
+      ...[1, 2, 3].map((process) => `${process} :invoke :read nil`),
+      `2 :ok :read ${value}`,
+      ...write(3),
+      ...[1, 3].map((process) => `${process} :ok :read 3`),
+    ]);
+    expect(await page.locator(".rejected li").allTextContents()).toEqual([`read → ${value} (line 6) ${reason}`]);
+    expect(await page.locator("aside details li", { hasText: "read → 3" }).count()).toBe(2);
+  });
+
+  const staleReads = {
+    jepsen: (older: string, newer: string) => [
+      ...[older, newer].flatMap((value) => [`0 :invoke :write "${value}"`, `0 :ok :write "${value}"`]),
+      "1 :invoke :read nil",
+      `1 :ok :read "${older}"`,
+    ],
+    "kv-jsonl": (older: string, newer: string) =>
+      [
+        { type: "meta", format: 1 },
+        ...[
+          { op: "put", value: older },
+          { op: "put", value: newer },
+          { op: "get", out: older },
+        ].map((fields, id) => ({
+          ...{ id, client: 1, key: "k", status: "ok", call: 2 * id, ret: 2 * id + 1 },
+          ...fields,
+        })),
+      ].map((line) => JSON.stringify(line)),
+  };
+
+  test.each(Object.entries(staleReads))(
+    "long values that differ at their end look different: %s",
+    async (_, linesOf) => {
+      const page = await openViolated(linesOf(`${"x".repeat(300)}a`, `${"x".repeat(300)}b`));
+      // Each of these places has both values.
+      for (const place of [".sentence", ".story", "ol.order", ".picture .wide", ".violation table"]) {
+        const texts = await page.locator(place === ".picture .wide" ? `${place} .label` : place).allTextContents();
+        const ends = texts.join(" ").match(/x[ab]"|#[\da-f]{4}/g);
+        expect(new Set(ends).size, place).toBe(2);
+      }
+    },
+  );
+
+  test("the table of faults tells each rate of a clock from its repair, and a page has one count of events", async () => {
+    const words = ["lease-reads-clocks-apart", "--seed", "23", "--json", "--out", temporaryFolder()];
+    const page = await open(join(JSON.parse((await faultline("sim", ...words)).stdout).run, "report.html"));
+    const rates = await page.locator("#faults ~ * tr", { hasText: "its clock runs" }).allTextContents();
+    expect(
+      new Set(rates.map((text) => /runs (?:[\d.]+ % )?(faster|slower|at its normal speed)/.exec(text)?.[1])),
+    ).toEqual(new Set(["faster", "slower", "at its normal speed"]));
+    expect(await page.locator("#faults + p").textContent()).toContain("also lists repairs");
+    await statusOf(page);
+    expect(await page.locator("#current").textContent()).toMatch(/^event [\d,]+ of [\d,]+/);
+    expect(await page.locator(".facts dt").allTextContents()).not.toContain("events");
+  });
 });

@@ -5,7 +5,7 @@
 
 import { counted } from "../../../../core/text.ts";
 import { never } from "../../../history/operations.ts";
-import { characterStart, differingPart, quoteKey } from "../../../workloads/texts.ts";
+import { characterStart, differingPart, looksAlike, quoteKey } from "../../../workloads/texts.ts";
 import { type LongestOrder, orderShownMax, type Violation } from "../../verdict.ts";
 import { CompiledKey } from "./compiled-key.ts";
 import { smallestEvidence } from "./evidence.ts";
@@ -125,16 +125,27 @@ export class OneKey implements Part {
       at = -1;
     }
     const state = `${this.#name} ${value === undefined ? "does not exist" : `has the value ${textOf(value)}`}`;
-    const rejected = next.map(({ id, text, before }) => {
+    next.sort((a, b) => a.ret - b.ret);
+    const rejected = next.map((operation) => {
+      const { id, text, before } = operation;
       const found =
         before.type !== "is" ? "another value" : before.value === undefined ? "no key" : textOf(before.value);
-      const looksEqual = before.type === "is" && value !== undefined && found === textOf(value);
+      const looksEqual = before.type === "is" && value !== undefined && looksAlike(found, textOf(value));
       const [own, held] = looksEqual ? [bytesOf(before.value), bytesOf(value)] : ["", ""];
       const reason = `it found ${found}${differingPart(own, held)}, but ${state}${differingPart(held, own)}`;
-      return { call: id, text, reason };
+      const remark = this.#findsUnwritten(operation) ? "; no call had written the value that it found" : "";
+      return { call: id, text, reason: reason + remark };
     });
     const last = order.slice(-orderShownMax).map(({ id, text }) => ({ call: id, text }));
     return { length: order.length, last, state, rejected };
+  }
+
+  /** Whether no write that began before its return can have given the value that the operation found. */
+  #findsUnwritten({ before, ret }: KeyOperation): boolean {
+    if (before.type !== "is" || before.value === undefined || before.value === this.#domain.initial) return false;
+    const mayGive = ({ change }: KeyOperation): boolean =>
+      change.type === "append" || (change.type === "set" && change.value === before.value);
+    return !this.#operations.some((other) => other.call < ret && mayGive(other));
   }
 }
 

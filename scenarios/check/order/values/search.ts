@@ -41,7 +41,7 @@ export interface Deepest {
   readonly length: number;
   readonly last: readonly number[];
   readonly state: number;
-  /** The answered operations that real time allows next. */
+  /** The answered operations that real time allows next, by their returns. */
   readonly next: readonly number[];
 }
 export type SearchResult =
@@ -140,6 +140,7 @@ class Search {
 
   #keepAsDeepest({ state, moves }: Frame): void {
     const next = moves.map((move) => Math.floor(move / choicesMax)).filter((index) => this.#op(index).ret < never);
+    next.sort((a, b) => this.#op(a).ret - this.#op(b).ret);
     this.#fewestLeft = this.#certainLeft;
     this.#deepest = { length: this.#order.length, last: this.#order.slice(-orderShownMax), state, next };
   }

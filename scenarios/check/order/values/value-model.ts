@@ -15,6 +15,7 @@ import {
   type Step,
   unreported,
 } from "../../../history/operations.ts";
+import { quoteValue } from "../../../workloads/texts.ts";
 import { compareHolds } from "../key-values.ts";
 import type { SearchModel, SearchOperation } from "./search.ts";
 
@@ -80,7 +81,7 @@ export class ValueModel implements SearchModel {
   /** Describes the first keys of a state. */
   stateText(state: number): string {
     const cells = [...(this.#states[state] as State)].sort(([a], [b]) => a - b);
-    const texts = cells.map(([key, { value }]) => `${quoteBytes(this.#names[key] as string)} = ${quoteBytes(value)}`);
+    const texts = cells.map(([key, { value }]) => `${quoteBytes(this.#names[key] as string)} = ${quoteValue(value)}`);
     return cells.length === 0 ? "no keys" : listText(texts);
   }
 
