@@ -139,6 +139,18 @@ describe.skipIf(process.env["CI"] !== "true" && executablePath === undefined)("i
       expect(await gistOf(current)).toBe(await gistOf(fault));
     });
 
+    test("the table of faults tells each rate of a clock from its repair, and a page has one count of events", async () => {
+      const page = await open(file);
+      const rates = await page.locator("#faults ~ * tr", { hasText: "its clock runs" }).allTextContents();
+      expect(
+        new Set(rates.map((text) => /runs (?:[\d.]+ % )?(faster|slower|at its normal speed)/.exec(text)?.[1])),
+      ).toEqual(new Set(["faster", "slower", "at its normal speed"]));
+      expect(await page.locator("#faults + p").textContent()).toContain("also lists repairs");
+      await statusOf(page);
+      expect(await page.locator("#current").textContent()).toMatch(/^event [\d,]+ of [\d,]+/);
+      expect(await page.locator(".facts dt").allTextContents()).not.toContain("events");
+    });
+
     test("Enter leads to the calls that the search finds, also to one in a hidden row", async () => {
       const page = await openTimeline();
       const search = page.locator("#search");
@@ -330,17 +342,4 @@ describe.skipIf(process.env["CI"] !== "true" && executablePath === undefined)("i
       }
     },
   );
-
-  test("the table of faults tells each rate of a clock from its repair, and a page has one count of events", async () => {
-    const words = ["lease-reads-clocks-apart", "--seed", "23", "--json", "--out", temporaryFolder()];
-    const page = await open(join(JSON.parse((await faultline("sim", ...words)).stdout).run, "report.html"));
-    const rates = await page.locator("#faults ~ * tr", { hasText: "its clock runs" }).allTextContents();
-    expect(
-      new Set(rates.map((text) => /runs (?:[\d.]+ % )?(faster|slower|at its normal speed)/.exec(text)?.[1])),
-    ).toEqual(new Set(["faster", "slower", "at its normal speed"]));
-    expect(await page.locator("#faults + p").textContent()).toContain("also lists repairs");
-    await statusOf(page);
-    expect(await page.locator("#current").textContent()).toMatch(/^event [\d,]+ of [\d,]+/);
-    expect(await page.locator(".facts dt").allTextContents()).not.toContain("events");
-  });
 });
