@@ -35,7 +35,7 @@ const headers = [
   new RegExp(`((?:\\b|http_|\\\\n)cookie${gap})${pair}(?:; ?${pair})*`, "gi"),
 ];
 
-/** Hides only these values. It also hides the beginning of one, if a report has cut off its end. */
+/** Hides only these values. It also hides the beginning or the end of one, if a report has cut off the rest. */
 export function maskOfValues(secrets: readonly string[]): Mask {
   if (secrets.length === 0) return (text) => text;
   const forms = [...new Set(secrets.flatMap(formsOf))].sort((a, b) => b.length - a.length);
@@ -43,7 +43,10 @@ export function maskOfValues(secrets: readonly string[]): Mask {
   const starts = new RegExp(anyOf(forms.map((form) => form.slice(0, plainLengthMin))));
   const [whole, cut] = [new RegExp(anyOf(forms), "g"), new RegExp(`(?:${starts.source})\\S*?(?= ?(?:…|\\.{3}))`, "g")];
   const unlessOther = (start: string): string => (forms.some((form) => form.startsWith(start)) ? "***" : start);
-  return (text) => (starts.test(text) ? text.replace(whole, "***").replace(cut, unlessOther) : text);
+  const end = new RegExp(`(?<=…)\\S*?(?:${anyOf(forms.map((form) => form.slice(-plainLengthMin)))})`, "g");
+  const withoutEnds = (text: string): string =>
+    text.includes("…") ? text.replace(end, (it) => (forms.some((form) => form.endsWith(it)) ? "***" : it)) : text;
+  return (text) => withoutEnds(starts.test(text) ? text.replace(whole, "***").replace(cut, unlessOther) : text);
 }
 
 /** Hides these values, and the headers `Authorization` and `Cookie`. */

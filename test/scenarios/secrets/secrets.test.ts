@@ -133,3 +133,8 @@ test("a target gets a variable for each secret, from which its settings return",
   expect(shellWordWithoutSecrets("a b:open-up")).toMatch(/^'a b:'"\$\{FAULTLINE_SECRET_TOKEN_2\?\}"$/);
   expect(masked("pw open-up")).toBe("pw ***");
 });
+
+test("the end of a secret is hidden after a cut, and another text with the same end is not", () => {
+  const texts = ['"abc…battery-staple-7 x"', '"abc…lottery-staple-7"'];
+  expect(texts.map(maskOf(["correct-battery-staple-7"]))).toEqual(['"abc…*** x"', '"abc…lottery-staple-7"']);
+});
