@@ -279,7 +279,7 @@ export interface RoleEvent {
   readonly member: string;
   readonly role: "follower" | "preCandidate" | "candidate" | "leader" | "down" | "paused" | "unreachable";
   readonly term: number;
-  /** Its time is exact: a drill read it in the member's log, or a core showed it. Otherwise a drill has it from a status, whose term can lag. */
+  /** Its time is exact, because it comes from the member's log or from a core. Otherwise a drill has polled it, and its term can lag. */
   readonly isLogged?: true;
 }
 /** Start or end of a member's process. */

@@ -21,7 +21,7 @@ export type FileSystemKind = (typeof fileSystemKinds)[number];
  * - "allButLast": the same, but the last write of each file stays. It shows a missing sync before a commit record.
  * - "tail": the changes of names after a random point, and the writes of each file after another.
  * - "pages": the changes of names after a random point, and any pages or sectors.
- * - "torn": the writes of each file from the middle of one on, where the file system allows that. Only a plan chooses it.
+ * - "torn": the end of one write of each file, and all later writes, where the file system allows that. Only a plan chooses it.
  */
 export const lossKinds = ["all", "data", "allButLast", "tail", "pages"] as const;
 export type LossKind = (typeof lossKinds)[number] | "torn";

@@ -40,7 +40,7 @@ export interface AuditedServer {
   leader(): Work<number | undefined>;
   /** Whether that node believes that it leads, or undefined if it does not answer. Absent: its log shows elections. */
   readonly leads?: (node: number) => Work<boolean | undefined>;
-  /** Its world reports each election at once, so nobody must poll `leads` for that. */
+  /** Its world reports each election at once, so the faults do not poll `leads`. */
   readonly reportsElections?: boolean | undefined;
 }
 

@@ -52,8 +52,8 @@ export function quoteBytes(bytes: string, shownMax = 64, length = bytes.length):
 }
 
 /**
- * Follows a value that is cut, so that two values with the same beginning look different. The end of the value cannot
- * serve for that, because the mask of secrets recognizes only the beginning of a secret that is cut.
+ * Follows a value that is cut, so that two values with the same beginning look different. The end of the value would
+ * not show a difference in its middle.
  */
 export const checksumText = (whole: string): string =>
   ` #${(crc32c(utf8Encode(whole)) >>> 16).toString(16).padStart(4, "0")}`;

@@ -32,7 +32,7 @@ const guestShrinkRunsDefault = 400;
 /** A run of a large plan costs thirty times as much as one of a small plan, so it gets fewer. */
 const guestShrinkEffort = 90_000;
 
-/** The runs of a user's core are cheap, and its rare failures survive only few cuts. */
+/** The runs of a user's core are cheap, and most cuts lose a rare failure, so it gets more attempts. */
 const coreShrinkRuns = 1_500;
 export const shrinkRunsNote = `(default for a store or etcd, unless --shrink-s is given: ${guestShrinkRunsDefault}; for a core: ${coreShrinkRuns})`;
 

@@ -6,7 +6,7 @@ import { interruptKinds, milliseconds, naming, several } from "./fault-fields.ts
 import { abilitiesAt, momentNames } from "./moments.ts";
 import { member, row } from "./row.ts";
 
-/** Random faults of etcd's members lack `syncStarted`, because each of their files has such a moment. */
+/** Random faults of etcd's members never use `syncStarted`, because their log and their backend have moments of their own. */
 const moment = Object.assign(oneOfTexts(momentNames), { choices: momentNames.filter((it) => it !== "syncStarted") });
 const interruptKind = oneOfTexts(interruptKinds);
 

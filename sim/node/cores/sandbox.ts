@@ -95,7 +95,7 @@ export class CoreSandbox {
 
   readonly enterClients = (work: () => void): void => this.enter(this.#clients, work);
 
-  /** Gives the code that runs now the clock and the random numbers of that process. Undefined: of the clients. */
+  /** Switches to the clock and the random numbers of that process, or to those of the clients if it is undefined. */
   show(process: Runner | undefined): void {
     this.running = process ?? this.#clients;
   }

@@ -30,7 +30,7 @@ export class Roles {
     return leads;
   }
 
-  /** Returns whether that is news. @param isExact the role has begun just now */
+  /** Returns whether the role has changed. @param isExact the role has begun just now */
   note(node: GuestNode, leads: boolean, isExact = false): boolean {
     if (node.process === undefined || this.#answers.get(node.process) === leads) return false;
     this.#answers.set(node.process, leads);

@@ -34,7 +34,7 @@ export function breakAt(ms: number, how: { from: string; point: Point }, { rando
   return at(ms).breakConnection({ ...how, to: anyNode, ...optional });
 }
 
-/** That moment of a usual round. A storm has many outages, so it gets a random moment for every few of them. */
+/** Returns only `ms` for a usual round. A storm has many outages, so it gets several random times instead. */
 function momentsMs(ms: number, { random, fromMs, untilMs, unitMs }: Scene): number[] {
   const count = Math.floor((untilMs - fromMs) / (4 * unitMs));
   return count < 4 ? [ms] : several(count, () => between(random, { min: fromMs, max: untilMs }));

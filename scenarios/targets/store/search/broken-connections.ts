@@ -12,7 +12,7 @@ import type { Choice } from "./parts.ts";
 import { type Scene, type Stage, type Step, several } from "./scene.ts";
 import { newKeys, writes } from "./store-load.ts";
 
-/** Who opens the connections that the store can lose. Most bugs need a connection between nodes. */
+/** The ends whose connections may break. Nodes come twice, because most bugs need a connection between nodes. */
 const openersOf = ({ allows }: Stage): string[] =>
   [anyNode, anyClient, anyNode].filter((from) => allows(lostReplyTo(from).fault));
 

@@ -54,7 +54,7 @@ function load(scene: Scene): Step[] {
   ];
 }
 
-/** Each kind has its own rate, which is zero in many runs. A cluster with too many faults makes no progress that it could lose. */
+/** Each kind has its own rate, which is zero in many runs. Under too many faults, a cluster commits nothing, so no loss can show. */
 function messageFaults({ random, fromMs, untilMs, unitMs }: Scene): PlannedFault[] {
   const lateMs = (): number => oneOf(random, [unitMs >> 3, unitMs, 4 * unitMs]);
   const [nodes, requests, answers] = [
@@ -89,8 +89,8 @@ function slowDisks({ random, members, fromMs, unitMs }: Scene): PlannedFault[] {
 }
 
 /**
- * Each leader goes soon after its election, just as the last one returns. So the nodes commit a little in each term, and
- * their logs keep diverging. Some leaders go before their first message has arrived.
+ * Each leader fails soon after its election, just as the previous one returns. So the nodes commit a little in each term,
+ * and their logs keep diverging. Some leaders fail before their first message has arrived.
  */
 function chase(scene: Scene): Step[] {
   const { random, outages, unitMs, knowsLeader } = scene;

@@ -1,6 +1,7 @@
 /*
  * Two crashes of each node. The first tears a write in flight, and the second shows what the recovery has made of it. Only a
- * few writes come between the two, because a snapshot or a new file of the log would hide the harm. So would an intact node.
+ * few writes come between the two, because a snapshot or a new file of the log would hide the harm. All nodes crash, because
+ * an intact one would hide it too.
  */
 import { at } from "../../../plan/faults/timeline.ts";
 import { between, oneOf, someOf, upTo } from "../../../random-values.ts";

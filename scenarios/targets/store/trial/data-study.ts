@@ -2,7 +2,7 @@
  * Finds out at the end of the trial whether a store file is fit for large data and for deletes. A file may keep its items
  * in a narrow column, and its `remove` may serve only for cleaning up. A bug of the server looks the same, so both are doubts.
  *
- * It also finds out whether the file takes letters of several bytes. A refusal is honest, and damage is a doubt too.
+ * It also finds out whether the file takes letters of several bytes. The server may refuse them. If it damages them, that is a doubt.
  */
 
 import type { Baseline } from "../../../plan/plan.ts";
@@ -56,7 +56,7 @@ export function* studyData(world: StudiedWorld): Work<Study> {
   const ofItems = yield* studyItems(world);
   const refusedValue = yield* refusalOfLargestValue(world);
   const tried = canDelete(world.store) ? yield* tryDeletes(world) : undefined;
-  // It may break the nodes, so only the step that kills them comes later.
+  // The letters may break the nodes. So only the last test of deletes follows, which kills the nodes anyway.
   const ofLetters = yield* studyLetters({ ...world, store: { ...world.store, ...ofItems.learned } });
   const problem = typeof tried === "object" ? yield* problemWithoutNodes(world, tried.remover) : tried;
   const ofDeletes = problem === undefined ? undefined : studyOfDeletes(problem, world.file);
