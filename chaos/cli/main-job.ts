@@ -9,14 +9,7 @@ import { assert } from "../../core/index.ts";
 import { tableLines } from "../../core/text.ts";
 import { runCampaign } from "../../reports/campaign/campaign.ts";
 import { defaultOut, flag } from "../../reports/campaign/flags.ts";
-import {
-  chooseRuns,
-  countOf,
-  rangeFrom,
-  rangeText,
-  requireAtMost,
-  type SeedRange,
-} from "../../reports/campaign/seeds.ts";
+import { type ChosenRun, chooseRuns, requireAtMost, type SeedRange, seedsOf } from "../../reports/campaign/seeds.ts";
 import type { RunSink, Stage } from "../../reports/campaign/world.ts";
 import { madeFaultsText } from "../../reports/explain/account-text.ts";
 import type { JudgedCampaign } from "../../reports/explain/campaign/campaign.ts";
@@ -41,7 +34,7 @@ import { parseTarget } from "../targets/parse-target.ts";
 import { plannedDrills } from "./drill/stages.ts";
 
 interface Flags {
-  readonly seeds: SeedRange;
+  readonly seeds?: SeedRange;
   readonly seed?: number;
   readonly out: string;
   readonly shrinkS?: number;
@@ -49,7 +42,6 @@ interface Flags {
   readonly verbose?: true;
 }
 
-const seedsDefault: SeedRange = { from: 1, to: 154 };
 const seedsMax = 1_000_000;
 
 /** A cluster with its clients and proxies needs two cores. With fewer, its latencies would show the wait for a core. */
@@ -62,10 +54,8 @@ export function run(argv: readonly string[]): Promise<number> {
       "Simulates every scenario, then runs three drills on real processes: a killed leader, a leader that is " +
         "partitioned, and a member that starts from an old copy of its disk. Writes one report.",
     )
-    .addOption(
-      flag("--seeds", "they are simulated, spread over the scenarios").default(seedsDefault, rangeText(seedsDefault)),
-    )
-    .addOption(flag("--seed", "the drills use it (default: the first of --seeds)"))
+    .addOption(flag("--seeds", "they are simulated, spread over the scenarios; the drills use the first"))
+    .addOption(flag("--seed", "each scenario and each drill runs with it (default: 1)"))
     .addOption(flag("--shrink-s", `the time applies to each failure signature (default: ${shrinkSDefault})`))
     .addOption(flag("--no-shrink"))
     .addOption(flag("--verbose"))
@@ -73,10 +63,10 @@ export function run(argv: readonly string[]): Promise<number> {
   return runVerb(program, argv, mainJob);
 }
 
-async function mainJob(given: Flags): Promise<number> {
-  requireAtMost(given.seeds, seedsMax, "use faultline sim");
-  const seeds = rangeFrom(given.seed, given.seeds);
-  const flags = { ...given, seeds, seed: seeds.from };
+async function mainJob(flags: Flags): Promise<number> {
+  if (flags.seeds !== undefined) requireAtMost(flags.seeds, seedsMax, "use faultline sim");
+  const seeds = seedsOf(flags);
+  const runs = chooseRuns({ scenarios: simulatedScenarios, seeds, shard: undefined });
   requireWritableDirectory("--out", flags.out);
   const { out } = flags;
   const interruption = new Interruption();
@@ -86,12 +76,12 @@ async function mainJob(given: Flags): Promise<number> {
     const target = parseTarget("faultline");
     assert(!("problem" in target), "Faultline's member is a target");
     const options = { target, machine: await probeMachine(target, "proxy"), out, signal };
-    const plans = tourScenarios.map((scenario) => generateDrill(scenario, flags.seed));
+    const plans = tourScenarios.map((scenario) => generateDrill(scenario, "seed" in seeds ? seeds.seed : seeds.from));
     process.stderr.write(
-      `world    Faultline's etcd-compatible store: ${amountText(countOf(seeds), "simulated run")}, then ${amountText(plans.length, "drill")} on real processes\n`,
+      `world    Faultline's etcd-compatible store: ${amountText(runs.length, "simulated run")}, then ${amountText(plans.length, "drill")} on real processes\n`,
     );
     return await runCampaign({
-      stages: [simulatedSeeds(flags, counter, signal), plannedDrills(plans, options, drillsAtOnce())],
+      stages: [simulatedSeeds(runs, out, counter, signal), plannedDrills(plans, options, drillsAtOnce())],
       ...{ shrinking: shrinkLimitsOf(flags), out, page: "index.html", json: false, text: "stdout", signal },
       verbose: flags.verbose,
       viewsDrills: true,
@@ -105,10 +95,10 @@ async function mainJob(given: Flags): Promise<number> {
   }
 }
 
-function simulatedSeeds({ seeds, out }: Flags, counter: CoverageCounter, signal: AbortSignal): Stage {
-  const batches = chooseRuns({ scenarios: simulatedScenarios, seeds, shard: undefined }).map(
-    ({ scenario, seed }): RunTask[] => [{ scope: scenarioScope, scenario: scenario.name, seed, variations: [] }],
-  );
+function simulatedSeeds(runs: readonly ChosenRun[], out: string, counter: CoverageCounter, signal: AbortSignal): Stage {
+  const batches = runs.map(({ scenario, seed }): RunTask[] => [
+    { scope: scenarioScope, scenario: scenario.name, seed, variations: [] },
+  ]);
   const world = new SimulatedWorld({ out, mode: defaultMode, signal });
   const caught = new Set<string>();
   const run = async (sink: RunSink): Promise<void> => {

@@ -1,6 +1,6 @@
 /*
- * The three drills of `faultline all`: scenarios of the catalog, shortened to ten seconds. Their load leaves the members
- * idle processor time on two cores, and the cluster serves for some seconds before each fault.
+ * The three drills of `faultline all`: scenarios of the catalog, shortened to one fault each, so that `npm start` ends
+ * within 30 s. Their load leaves the members idle processor time on two cores, and the cluster serves before the fault.
  */
 
 import { at } from "../../plan/faults/timeline.ts";
@@ -27,7 +27,7 @@ const short = {
     ],
     watchers: [fromThePast, fromTheCompaction, slowReader],
   }),
-  durationMs: { sim: 10_000, real: 10_000 },
+  durationMs: { sim: 4_000, real: 4_000 },
   settleMs: 500,
   // The next fault waits until a restarted member serves, because the cluster would otherwise lose its quorum.
   awaitsRestarts: true,
@@ -40,11 +40,11 @@ const cluster: Scenario["cluster"] = {
   config: { tickMs: 50, snapshotEntries: 100, snapshotCatchUpEntries: 20 },
 };
 
-/** Two faults. Each lasts longer than the other members need for an election, and a third would begin after the end. */
-const repeating = (generate: FaultClass["generate"]): Partial<Scenario> => ({
+/** The fault lasts longer than the other members need for an election. A second one would begin after the end. */
+const once = (generate: FaultClass["generate"]): Partial<Scenario> => ({
   cluster,
   faults: inSuccession([{ name: "leader", generate }], {
-    quietMs: { min: 2_300, max: 2_500 },
+    quietMs: { min: 1_200, max: 1_300 },
     lengthMs: { min: 1_600, max: 1_900 },
   }),
 });
@@ -53,13 +53,13 @@ export const tourScenarios: readonly Scenario[] = [
   {
     ...leaderKilled,
     ...short,
-    ...repeating(({ fromMs, untilMs }) => [at(fromMs).kill("leader"), at(untilMs).restart("all")]),
+    ...once(({ fromMs, untilMs }) => [at(fromMs).kill("leader"), at(untilMs).restart("all")]),
   },
   {
     ...leaderCutOff,
     ...short,
-    ...repeating(({ fromMs, untilMs }) => [at(fromMs).isolate("leader"), at(untilMs).healNetwork()]),
+    ...once(({ fromMs, untilMs }) => [at(fromMs).isolate("leader"), at(untilMs).healNetwork()]),
   },
-  // A real member has no flags for the limits of appends that the simulated scenario sets.
-  { ...staleSnapshotRestored, ...short, cluster },
+  // A real member has no flags for the limits of appends that the simulated scenario sets. The restart needs more time.
+  { ...staleSnapshotRestored, ...short, cluster, durationMs: { sim: 5_000, real: 5_000 } },
 ];

@@ -177,7 +177,7 @@ test("an interrupt that never fires has a warning, and a reset, a prompt restart
 });
 
 test("an expected violation passes a test, and its lasting absence fails it", async () => {
-  const runs = await runScenario("lease-reads-clocks-apart", { seeds: [23] });
+  const runs = await runScenario("lease-reads-clocks-apart", { seeds: [1] });
   expect(runs).toMatchObject([{ verdict: "violated", failure: undefined }]);
   expect(runs).toHold();
   expect(() => expect(runs).not.toHold()).toThrow("on purpose");

@@ -4,8 +4,8 @@ import { tourScenarios } from "../../../scenarios/catalog/topics/tour.ts";
 import { generatePlan } from "../../../scenarios/search/generate/generate-plan.ts";
 
 const expectedFaults: { readonly [scenario: string]: readonly string[] } = {
-  "leader-killed": ["kill", "restart", "kill", "restart"],
-  "leader-cut-off": ["isolate", "healNetwork", "isolate", "healNetwork"],
+  "leader-killed": ["kill", "restart"],
+  "leader-cut-off": ["isolate", "healNetwork"],
   "stale-snapshot-restored": ["copyDisk", "restoreDisk", "restart"],
 };
 
@@ -16,6 +16,6 @@ test.each(tourScenarios)("the drill $name of npm start repairs each fault, and s
     expect(phases.awaitsRestarts).toBe(true);
     const outages = faults.filter(({ fault }) => fault.fault === "kill" || fault.fault === "isolate");
     for (const outage of outages)
-      expect(outage.atMs - (faults[faults.indexOf(outage) - 1]?.atMs ?? 0)).toBeGreaterThan(2_000);
+      expect(outage.atMs - (faults[faults.indexOf(outage) - 1]?.atMs ?? 0)).toBeGreaterThan(1_000);
   }
 });
