@@ -28,7 +28,7 @@ import { folderMenu } from "../../scenarios/targets/folder/except.ts";
 import { storeMenu } from "../../scenarios/targets/store/contract.ts";
 import { storeFaults } from "../../scenarios/targets/store/search/store-scenario.ts";
 import { whyUnsimulated } from "../scopes/cluster/machines.ts";
-import { etcdProfile } from "../world/profile.ts";
+import { coreProfile, etcdProfile, inProcessProfile, storeProfile } from "../world/profile.ts";
 
 /** One line of a list. */
 export interface Row {
@@ -121,16 +121,24 @@ function rowOfAlias(name: string): Row {
 
 /** The servers on which the simulator and drills make the fault. */
 export function serversOf(name: FaultName): { readonly simulated: string[]; readonly drilled: string[] } {
-  if (faultTable[name].needs === "reads") return { simulated: ["folders"], drilled: [] };
-  if (faultTable[name].needs === "connections") return { simulated: ["services"], drilled: [] };
-  const [drilled, ofStores] = [drilledOn(name), faultTable[name].traits.stores];
-  const onGuests = etcdProfile.abilities.has(faultTable[name].needs);
+  const { needs, traits } = faultTable[name];
+  if (needs === "reads") return { simulated: ["folders"], drilled: [] };
+  if (needs === "connections") return { simulated: ["services"], drilled: [] };
+  if (!storeProfile.abilities.has(needs)) {
+    if (inProcessProfile.abilities.has(needs)) return { simulated: ["inProcess"], drilled: [] };
+    if (coreProfile.abilities.has(needs)) return { simulated: ["cores"], drilled: [] };
+  }
+  const [drilled, ofStores] = [drilledOn(name), traits.stores];
   const listOf = (faultline: boolean, etcd: boolean, stores: boolean): string[] =>
     Object.entries({ faultline, etcd, stores }).flatMap(([server, has]) => (has ? server : []));
   // A drill moves the clock of a store with libfaketime.
-  const isDrilledOnStores = drilled === "any" || drilled === "store" || faultTable[name].needs === "clockJump";
+  const isDrilledOnStores = drilled === "any" || drilled === "store" || needs === "clockJump";
   return {
-    simulated: listOf(!whyUnsimulated(name), onGuests, ofStores && (onGuests || drilled === "store")),
+    simulated: listOf(
+      !whyUnsimulated(name),
+      etcdProfile.abilities.has(needs),
+      ofStores && storeProfile.abilities.has(needs),
+    ),
     drilled: listOf(["any", "own"].includes(drilled), ["any", "etcd"].includes(drilled), ofStores && isDrilledOnStores),
   };
 }
@@ -138,7 +146,8 @@ export function serversOf(name: FaultName): { readonly simulated: string[]; read
 /** The JSON fields `simulatedOn` and `drilledOn` have one word each, which says nothing about most stores. */
 function rowOfFault(name: FaultName): Row {
   const { simulated, drilled } = serversOf(name);
-  const words = { faultline: simulated.includes("etcd") ? "any" : "own", etcd: "etcd", stores: "store" };
+  const ofStores = { stores: "store", inProcess: "store", cores: "store" };
+  const words = { faultline: simulated.includes("etcd") ? "any" : "own", etcd: "etcd", ...ofStores };
   const [, simulatedOn = "none"] = Object.entries(words).find(([server]) => simulated.includes(server)) ?? [];
   return {
     name,
@@ -168,7 +177,7 @@ const help = `
 The brackets of a fault say where you can write its name: scenario (faults()), program (simulate, faultPlan()
 and faultline run), store and folder (except), and nodes (allow). --verbose lists the single faults of plans, with
 the servers on which the simulator and drills make them: faultline (its own member), etcd (a stock etcd), and
-stores (the servers of store files).
+stores (the servers of store files). Some faults are only for folders, services, cores, or nodes with inProcess.
 The brackets of a check say where it applies: "simulator" is the simulation of Faultline's core, "server simulator"
 is that of a stock etcd or a store, and "programs" are the clients that simulate() and faultline run test.
 

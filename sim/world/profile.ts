@@ -28,6 +28,10 @@ export const profileWith = (...further: (Ability | Facility)[]): WorldProfile =>
 });
 
 export const etcdProfile = profileWith("flags", "users", "exercises");
+/** The nodes of a store file: any server, one with `inProcess`, and a core. */
+export const storeProfile = profileWith("diskDamage", "operations", "clients", "silence", "breaks", "connections");
+export const inProcessProfile = profileWith(...storeProfile.abilities, "threadPool");
+export const coreProfile = profileWith("operations", "messages");
 /**
  * Faultline's member has further settings and exercises. Each start of Node costs most of a CPU second, so no topic is
  * lengthened. None is shortened either, because its last steps are often those that it exists for.

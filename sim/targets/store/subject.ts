@@ -14,23 +14,21 @@ import { withBaseline } from "../../../scenarios/targets/store/trial/baseline.ts
 import { trialOf } from "../../../scenarios/targets/store/trial/trial.ts";
 import { BuildError } from "../../go/compile/go/build-error.ts";
 import { hashName, SimRandom } from "../../machine/random.ts";
-import { profileWith } from "../../world/profile.ts";
+import { coreProfile, inProcessProfile, storeProfile } from "../../world/profile.ts";
 import { type Build, optionOfBuild } from "../../world/target.ts";
 import type { GuestSubject } from "../subject.ts";
 import { runCore } from "./core-run.ts";
 import { StoreRun } from "./store-run.ts";
 import { keptScript } from "./store-script.ts";
 
-const usualProfile = profileWith("diskDamage", "operations", "clients", "silence", "breaks", "connections");
-const coreProfile = profileWith("operations", "messages");
 const randomOf = (name: string) => new SimRandom(hashName(name));
 
 /** A cluster whose start is costly gets more rounds. Overlapping calls lie mostly in the first round, so they need short runs. */
 function profileOf({ native, inProcess, isCore }: PlannedStore, facts: StoreFacts): WorldProfile {
   if (isCore) return coreProfile;
-  const rounds = contendedOf(facts).length > 0 ? 2 : native?.isCostly ? 9 : usualProfile.pace.rounds;
-  const abilities = new Set([...usualProfile.abilities, ...(inProcess ? (["threadPool"] as const) : [])]);
-  return { ...usualProfile, abilities, pace: { ...usualProfile.pace, rounds } };
+  const profile = inProcess ? inProcessProfile : storeProfile;
+  const rounds = contendedOf(facts).length > 0 ? 2 : native?.isCostly ? 9 : profile.pace.rounds;
+  return { ...profile, pace: { ...profile.pace, rounds } };
 }
 
 /** `--guest native` would also accept the loss of the checks of states, and the run would get another verdict. */

@@ -66,6 +66,11 @@ test("list says on which members the simulator and drills make a fault", async (
         { name: "damageLog", simulatedOn: "own", drilledOn: "own" },
         { name: "stall", simulatedOn: "etcd", drilledOn: "none" },
         { name: "failpoint", simulatedOn: "none", drilledOn: "etcd" },
+        { name: "silenceConnections", simulated: ["stores"], simulatedOn: "store", drilledOn: "own" },
+        { name: "lateFileCalls", simulated: ["inProcess"], simulatedOn: "store", drilledOn: "none" },
+        { name: "loseMessage", simulated: ["cores"], simulatedOn: "store", drilledOn: "none" },
+        { name: "delayMessage", simulated: ["cores"], simulatedOn: "store", drilledOn: "none" },
+        { name: "repeatMessage", simulated: ["cores"], simulatedOn: "store", drilledOn: "none" },
       ].map((row) => expect.objectContaining(row)),
     ),
   );
