@@ -1,6 +1,6 @@
 /*
- * The entry point `faultline`: real clusters and members for tests and programs (docs/clusters.md), and the parts
- * of a scenario file (docs/scenarios.md) and of a store file (docs/store-files.md).
+ * The entry point `faultline`: real clusters and members for tests and programs (docs/clients.md), and the parts
+ * of a scenario file (docs/faults.md#write-a-scenario) and of a store file (docs/store-files.md).
  */
 import type { MemberOptions } from "./chaos/cluster/membership/member-options.ts";
 import type { EmbeddedMember, ListedMember } from "./chaos/cluster/membership/start-member.ts";

@@ -1,6 +1,6 @@
 /*
- * The entry point "faultline/sim": runs a program that uses an etcd client under faults (docs/javascript-clients.md),
- * a scenario (docs/scenarios.md), or kept plans (docs/ci.md). This file joins the simulator with real
+ * The entry point "faultline/sim": runs a program that uses an etcd client under faults (docs/clients.md),
+ * a scenario (docs/faults.md), or kept plans (docs/replay.md). This file joins the simulator with real
  * processes and reports, which sim/ does not import. Each is loaded on demand.
  */
 

@@ -1,7 +1,7 @@
 /*
  * The files and directories of one member's disk, in memory. The tree knows which data and which names a sync has made
  * durable, so a power loss needs no help from the member.
- * docs/disks.md has the rules.
+ * docs/limits.md#the-disk-model has the rules.
  */
 
 import { assert } from "../../core/index.ts";

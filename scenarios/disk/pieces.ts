@@ -1,6 +1,6 @@
 /*
  * Splits the unsynced changes of a disk into pieces that a power loss keeps or loses, and says which piece needs which.
- * These dependencies are the rules of a file system; docs/disks.md states them.
+ * These dependencies are the rules of a file system; docs/limits.md#the-disk-model states them.
  */
 
 import type { FileSystemKind } from "../plan/hazards.ts";

@@ -1,6 +1,6 @@
 /*
  * The kinds of power loss, which writes each kind tries to keep, and the report of what was lost. The rules of the file
- * system have the last word; docs/disks.md lists them.
+ * system have the last word; docs/limits.md#the-disk-model lists them.
  */
 
 import { assert, type Random, unreachable } from "../../core/index.ts";

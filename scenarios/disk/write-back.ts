@@ -1,6 +1,6 @@
 /*
  * What the disk holds of one file, and the changes on their way to it. Pages travel independently of each other, and
- * changes of the layout travel in order. docs/disks.md has the rules.
+ * changes of the layout travel in order. docs/limits.md#the-disk-model has the rules.
  *
  * After a failed sync, Linux marks the pages as clean. They stay readable, but no later sync writes them.
  * Source: Rebello and others, "Can Applications Recover from fsync Failures?", USENIX ATC 2020.

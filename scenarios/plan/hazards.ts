@@ -8,7 +8,7 @@ import type { Random } from "../../core/index.ts";
 /**
  * Which sync makes a created, renamed or removed name durable. "posix": only a sync of its directory. "ext4": each sync
  * that commits the journal, which all names share. Only fdatasync(2) after mere overwrites does not.
- * docs/disks.md says what a rename means for the content of its file.
+ * docs/limits.md#the-disk-model says what a rename means for the content of its file.
  */
 export const fileSystemKinds = ["posix", "ext4"] as const;
 export type FileSystemKind = (typeof fileSystemKinds)[number];

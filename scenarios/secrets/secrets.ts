@@ -1,5 +1,5 @@
 /*
- * Decides which values are secrets. docs/secrets.md has the rules for users.
+ * Decides which values are secrets. docs/verdicts.md#secrets has the rules for users.
  */
 
 /** A variable, a setting or an option. Several sources can give one name different values. */

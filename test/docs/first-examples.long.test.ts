@@ -6,12 +6,12 @@ import { expectFirstExampleToWork, expectToWork, firstExampleOf } from "../kit/r
 import { whyNoEtcdctl } from "../kit/real-members.ts";
 import { buildMsMax, whyNoGo } from "../sim/go/go.ts";
 
-test("the first example of scenarios.md works", () => expectFirstExampleToWork("scenarios.md"));
+test("the first example of a scenario works", () => expectFirstExampleToWork("faults.md", "Write a scenario"));
 
-test("the first example of other-clients.md fails in its final check", async ({ skip }) => {
+test("the first example of a client in any language fails in its final check", async ({ skip }) => {
   const whyNot = whyNoEtcdctl();
   skip(whyNot !== undefined, whyNot);
-  const { commands, files } = firstExampleOf("other-clients.md");
+  const { commands, files } = firstExampleOf("clients.md", "Any language");
   await expectToWork(
     commands.map((command) => ({ ...command, output: ["the command of --then ended with exit code 1"] })),
     {},
@@ -19,8 +19,8 @@ test("the first example of other-clients.md fails in its final check", async ({ 
   );
 });
 
-test("the first example of go-clients.md works", { timeout: buildMsMax }, async ({ skip }) => {
+test("the first example of a client in Go works", { timeout: buildMsMax }, async ({ skip }) => {
   const whyNot = whyNoGo();
   skip(whyNot !== undefined, whyNot);
-  await expectFirstExampleToWork("go-clients.md");
+  await expectFirstExampleToWork("clients.md", "Go");
 });

@@ -13,7 +13,7 @@ import {
 } from "../kit/readme-commands.ts";
 import { raftKvFolder } from "../real-bugs/raft-kv-mistakes.ts";
 
-test("the first example of seeds.md works", () => expectFirstExampleToWork("seeds.md"));
+test("the first example of replay.md works", () => expectFirstExampleToWork("replay.md"));
 
 test("the examples of ci.md write the workflow that the page shows, and merge two shards", async () => {
   const blocks = [...manualPage("ci.md").matchAll(/^```(?:console|yaml)\n(.*?)^```/gms)].map(([, text = ""]) => text);
@@ -30,9 +30,9 @@ test("the examples of ci.md write the workflow that the page shows, and merge tw
 test("the first example of histories.md finds its violation, and writes a page", () =>
   expectToWork([...firstExampleOf("histories.md").commands, { text: "grep -q violated page.html", output: [] }]));
 
-test("the first example of failures.md prints the lines that the page explains", async () => {
-  const { commands, files } = firstExampleOf("failures.md");
-  const shown = /^```text\n(.*?)\n```/ms.exec(manualPage("failures.md"))?.slice(1) ?? [];
+test("the first example of verdicts.md prints the lines that the page explains", async () => {
+  const { commands, files } = firstExampleOf("verdicts.md", "Read a failure");
+  const shown = /^```text\n(.*?)\n```/ms.exec(manualPage("verdicts.md", "Read a failure"))?.slice(1) ?? [];
   expect(shown).toHaveLength(1);
   await expectToWork(
     commands.map((command) => ({ ...command, output: shown })),
@@ -41,8 +41,8 @@ test("the first example of failures.md prints the lines that the page explains",
   );
 });
 
-test("the assertion of replicated-servers.md is that of the Go example, which test:example runs", () => {
-  const shown = /^```go\n(.*?)^```/ms.exec(manualPage("replicated-servers.md"))?.[1];
+test("the assertion of servers.md is that of the Go example, which test:example runs", () => {
+  const shown = /^```go\n(.*?)^```/ms.exec(manualPage("servers.md", "Assertions"))?.[1];
   expect(shown).toMatch(/^assert\.Always/);
   expect(readFileSync(join(raftKvFolder, "main.go"), "utf8").replaceAll("\t", "")).toContain(shown);
 });

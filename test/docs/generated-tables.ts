@@ -129,7 +129,7 @@ const faults: Tables = {
 /** The pages in docs that have generated tables. */
 export const generatedPages = [
   { page: "checks.md", tables: checks },
-  { page: "client-rules.md", tables: clientRules },
+  { page: "clients.md", tables: clientRules },
   { page: "faults.md", tables: faults },
   { page: "verdicts.md", tables: { labels: table(["line", "meaning"], Object.entries(labelMeanings)) } },
 ] as const;

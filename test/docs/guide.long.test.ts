@@ -1,5 +1,5 @@
 /*
- * Follows docs/guide.md: its files, its search, its repair, and its second search. The example of debugging.md
+ * Follows docs/servers.md: its files, its search, its repair, and its second search. The example of replay.md
  * runs on the failure of the first search.
  */
 import { spawnSync } from "node:child_process";
@@ -10,7 +10,7 @@ import { builtProgram } from "../kit/build.ts";
 import { expectToWork, firstExampleOf, manualPage } from "../kit/readme-commands.ts";
 import { temporaryFolder } from "../kit/temporary-folder.ts";
 
-const guide = manualPage("guide.md");
+const guide = manualPage("servers.md");
 const blocksOf = (language: string): string[] =>
   [...guide.matchAll(new RegExp(`^\`\`\`${language}\\n(.*?)^\`\`\``, "gms"))].map(([, code = ""]) => code);
 
@@ -28,7 +28,10 @@ test("the guide leads from a finding to its repair", { timeout: 900_000 }, async
   ]);
   expect(found.stderr).toMatch(/the rename of .* undone, because \/data was not synced/);
 
-  await expectToWork([{ text: `cd ${cwd}`, output: [] }, ...firstExampleOf("debugging.md").commands]);
+  await expectToWork([
+    { text: `cd ${cwd}`, output: [] },
+    ...firstExampleOf("replay.md", "Look inside a node").commands,
+  ]);
 
   const repaired = server
     .replace("class ", `${repair}\nclass `)

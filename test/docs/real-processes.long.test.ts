@@ -1,5 +1,5 @@
 /*
- * Runs the first examples of the pages about drills, etcd and Faultline's member. test/chaos/package runs that of clusters.md.
+ * Runs the first examples of the pages about drills, etcd and Faultline's member. test/chaos/package runs that of a cluster in a test.
  */
 import { execFileSync } from "node:child_process";
 import { test } from "vitest";
@@ -7,17 +7,21 @@ import { stockEtcd, whyNoStockEtcd } from "../chaos/cluster/stock-etcd.ts";
 import { expectFirstExampleToWork, expectToWork, firstExampleOf } from "../kit/readme-commands.ts";
 import { whyNotNative } from "../sim/linux/native.ts";
 
-test.for(["member.md", "etcdctl.md", "monitoring.md", "api-v2.md"])("the first example of %s works", (page) => {
+const ofMember = ["One member", "Backup and restore", "Monitoring", "API v2"];
+
+test.for(ofMember)("the first example of %s in member.md works", (heading) => {
   // The member of the test listens on a free port, and curl reads no variable for it.
-  const { commands } = firstExampleOf(page);
+  const { commands } = firstExampleOf("member.md", heading);
   return expectToWork(
     commands.map((it) => ({ ...it, text: it.text.replace("http://localhost:2379", "$ETCDCTL_ENDPOINTS") })),
   );
 });
 
-test.for(["drills.md", "runbooks.md", "member-recovery.md"])("the first example of %s works", (page) =>
+test.for(["drills.md", "member-recovery.md"])("the first example of %s works", (page) =>
   expectFirstExampleToWork(page),
 );
+
+test("the first example of runbooks works", () => expectFirstExampleToWork("member-recovery.md", "Runbooks"));
 
 test("the first example of your-nodes.md works", () => {
   // A probe contacts no node. Even if it did, it must not reach other machines.

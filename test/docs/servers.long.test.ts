@@ -17,11 +17,11 @@ const install = [
 ].map((text) => ({ text, output: [] }));
 
 test.for([
-  { page: "replicated-servers.md", whyNot: whyNotNative() ?? whyNoStockEtcd },
-  { page: "workloads.md", whyNot: whyNotNative() ?? whyNoRedis() },
-  { page: "go-servers.md", whyNot: whyNoGo() },
-])("the first example of $page works", { timeout: buildMsMax }, async ({ page, whyNot }, { skip }) => {
+  { page: "servers.md", heading: "A replicated server", whyNot: whyNotNative() ?? whyNoStockEtcd },
+  { page: "store-files.md", heading: "A model of your own", whyNot: whyNotNative() ?? whyNoRedis() },
+  { page: "servers.md", heading: "A server in Go", whyNot: whyNoGo() },
+])("the first example of $heading works", { timeout: buildMsMax }, async ({ page, heading, whyNot }, { skip }) => {
   skip(whyNot !== undefined, whyNot);
-  const { commands, files } = firstExampleOf(page);
+  const { commands, files } = firstExampleOf(page, heading);
   await expectToWork([...install, ...commands], {}, files);
 });

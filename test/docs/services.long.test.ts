@@ -1,5 +1,5 @@
 /*
- * Runs the first examples of the pages on services and on compose files.
+ * Runs the first examples of folders.md on services and on compose files.
  */
 import { spawnSync } from "node:child_process";
 import { join } from "node:path";
@@ -12,16 +12,16 @@ import { whyNoRedis } from "../kit/redis.ts";
 import { temporaryFolder } from "../kit/temporary-folder.ts";
 import { whyNotNative } from "../sim/linux/native.ts";
 
-const blocksOf = (page: string): string[] =>
-  [...manualPage(page).matchAll(/^```\w*\n(.*?)^```/gms)].map(([, text = ""]) => text);
+const blocksOf = (heading: string): string[] =>
+  [...manualPage("folders.md", heading).matchAll(/^```\w*\n(.*?)^```/gms)].map(([, text = ""]) => text);
 
 /** The search must find the second visit. */
-const commandsOf = (page: string): Command[] =>
-  firstExampleOf(page).commands.map((it) =>
+const commandsOf = (heading: string): Command[] =>
+  firstExampleOf("folders.md", heading).commands.map((it) =>
     it.text.includes("faultline sim") ? { ...it, exitCode: 1, output: ["the visitors are ada ada"] } : it,
   );
 
-const [procfile = "", driver = "", check = ""] = blocksOf("services.md");
+const [procfile = "", driver = "", check = ""] = blocksOf("Test several services");
 const scriptsIn = (folder: string) => ({
   [`${folder}/singleton_driver_visit`]: driver,
   [`${folder}/eventually_once`]: check,
@@ -29,8 +29,8 @@ const scriptsIn = (folder: string) => ({
 const lack = whyNotNative() ?? whyNoRedis();
 
 describe.skipIf(lack)(`the first example${lack ? ` (${lack})` : ""}`, () => {
-  test("of services.md works", () =>
-    expectToWork(commandsOf("services.md"), {}, { "visits/Procfile": procfile, ...scriptsIn("visits") }));
+  test("of services works", () =>
+    expectToWork(commandsOf("Test several services"), {}, { "visits/Procfile": procfile, ...scriptsIn("visits") }));
 
   test("of init --services holds, and fails with its marked change", () =>
     expectToWork([
@@ -40,17 +40,17 @@ describe.skipIf(lack)(`the first example${lack ? ` (${lack})` : ""}`, () => {
       { text: "npx faultline sim --target ./visits --no-keep-going", output: ["a visit is repeated"], exitCode: 1 },
     ]));
 
-  test("of compose.md works, with an image of this computer's Redis in place of the pull", async ({ skip }) => {
+  test("of a compose file works, with an image of this computer's Redis in place of the pull", async ({ skip }) => {
     const hasCompose = spawnSync("docker", ["compose", "version"]).status === 0;
     const whyNot = hasCompose ? whyNoImages() : "Docker's plugin Compose is not installed";
     skip(whyNot !== undefined, whyNot);
     const images = join(temporaryFolder(), "images");
     const programs = ["redis-server", "redis-cli", "sleep"].flatMap((name) => programNamed(name) ?? []);
     writeBusyBoxImage(images, "redis:7", { files: layerOfHost(programs) });
-    const commands = commandsOf("compose.md").map((it) =>
+    const commands = commandsOf("Test a compose file").map((it) =>
       it.text.startsWith("docker ") ? { ...it, text: `ln -s ${images} visits/images` } : it,
     );
-    const [compose = ""] = blocksOf("compose.md");
+    const [compose = ""] = blocksOf("Test a compose file");
     await expectToWork(commands, {}, { "visits/compose.yaml": compose, ...scriptsIn("visits/commands") });
   });
 });

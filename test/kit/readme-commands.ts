@@ -55,16 +55,25 @@ export const firstUses: readonly string[] = [
   ...readme.slice(0, readme.indexOf("\n## ")).matchAll(/\| `(.+)` \|$/gm),
 ].map(([, command = ""]) => command);
 
-/** Returns the text of a page in docs. */
-export const manualPage = (name: string): string => readFileSync(join(root, "docs", name), "utf8");
+/** Returns the text of a page in docs. With a heading, it returns only that section and its subsections. */
+export function manualPage(name: string, heading?: string): string {
+  const text = readFileSync(join(root, "docs", name), "utf8");
+  if (heading === undefined) return text;
+  // A comment in a code block can look like a heading.
+  const headings = [...text.matchAll(/^```.*?^```|^(#+) ([^\n]*)/gms)].flatMap(({ index, 1: marks, 2: title }) =>
+    marks === undefined ? [] : { index, level: marks.length, title },
+  );
+  const own = headings.find(({ title }) => title === heading) ?? assert.fail(`${name} has no heading "${heading}"`);
+  return text.slice(own.index, headings.find(({ index, level }) => index > own.index && level <= own.level)?.index);
+}
 
 /**
- * Returns the first `console` block of a page of the manual. Its files are the blocks above it that begin with their
- * name as a comment, such as `// kv.ts`.
+ * Returns the first `console` block of a page of the manual, or of one section. Its files are the blocks above it that
+ * begin with their name as a comment, such as `// kv.ts`.
  */
-export function firstExampleOf(page: string): ShellExample {
-  const [, above, block] = /(.*?)^```console\n(.*?)^```/ms.exec(manualPage(page)) ?? [];
-  assert(above !== undefined && block !== undefined, `${page} has no console block`);
+export function firstExampleOf(page: string, heading?: string): ShellExample {
+  const [, above, block] = /(.*?)^```console\n(.*?)^```/ms.exec(manualPage(page, heading)) ?? [];
+  assert(above !== undefined && block !== undefined, `${heading ?? page} has no console block`);
   const files = [...above.matchAll(/^```\w+\n(?:\/\/|#) (\S+)\n(.*?)^```/gms)].map(([, path, text]) => [path, text]);
   return { files: Object.fromEntries(files), commands: commandsOf(block) };
 }
@@ -123,8 +132,8 @@ export async function expectToWorkIn(
   return output;
 }
 
-/** Runs the {@link firstExampleOf} a page in an empty folder. */
-export function expectFirstExampleToWork(page: string): Promise<void> {
-  const { commands, files } = firstExampleOf(page);
+/** Runs the {@link firstExampleOf} a page or a section in an empty folder. */
+export function expectFirstExampleToWork(page: string, heading?: string): Promise<void> {
+  const { commands, files } = firstExampleOf(page, heading);
   return expectToWork(commands, {}, files);
 }

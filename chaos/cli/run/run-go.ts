@@ -1,5 +1,5 @@
 /*
- * Prepares `faultline run` for a Go package in virtual time (docs/go-clients.md): refuses what cannot work there,
+ * Prepares `faultline run` for a Go package in virtual time (docs/clients.md#go): refuses what cannot work there,
  * and compiles the packages and the members.
  */
 

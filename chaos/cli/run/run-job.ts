@@ -1,6 +1,6 @@
 /*
  * faultline run: runs any command against real members under faults, or a Go package in virtual time
- * (docs/other-clients.md). It is in this folder because both need the simulator, if only for the seeds.
+ * (docs/clients.md#any-language). It is in this folder because both need the simulator, if only for the seeds.
  */
 
 import { basename, dirname, relative, resolve } from "node:path";

@@ -6,5 +6,5 @@ import { readFileSync, writeFileSync } from "node:fs";
 const { version } = JSON.parse(readFileSync("package.json", "utf8"));
 const places = /(?<=faultlineVersion = ")[^"]+|(?<=faultline-)\d[\w.-]*(?=\.tgz)/g;
 
-for (const file of ["scenarios/version.ts", "README.md", "docs/README.md", "docs/go-clients.md"])
+for (const file of ["scenarios/version.ts", "README.md", "docs/README.md", "docs/clients.md"])
   writeFileSync(file, readFileSync(file, "utf8").replace(places, version));

@@ -1,5 +1,5 @@
 /*
- * What a node shows of its state, and what a store file says about it (docs/invariants.md). These types are public.
+ * What a node shows of its state, and what a store file says about it (docs/store-files.md#invariants). These types are public.
  */
 
 /** The global `faultline` of a node with `inProcess`. It is undefined outside the simulator. */

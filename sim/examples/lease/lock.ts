@@ -1,4 +1,4 @@
-// Tests a lock with leases and fencing tokens through its model. See node_modules/faultline/docs/workloads.md.
+// Tests a lock with leases and fencing tokens through its model. See node_modules/faultline/docs/store-files.md.
 import { setting, store } from "faultline";
 
 /** What a restart of the server does to a lease. "renews" is a bug. */

@@ -9,7 +9,7 @@ const declared = Object.entries<string>(JSON.parse(textOf("package.json")).depen
 const exact = declared.flatMap(([name, version]) => (version.startsWith("^") ? [] : name));
 
 test("a dependency has a range, unless the manual gives the reason for one version", () => {
-  const [, section = ""] = /## Update a dependency(.*?)\n## /s.exec(textOf("docs/compatibility.md")) ?? [];
+  const [, section = ""] = /## Update a dependency(.*?)\n## /s.exec(textOf("docs/README.md")) ?? [];
   const explained = section.match(/^\| `[^|]+/gm)?.flatMap((cell) => cell.match(/[@\w/-]+/g) ?? []);
   expect(explained?.sort()).toEqual(exact.toSorted());
 });

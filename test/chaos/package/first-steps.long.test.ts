@@ -1,5 +1,5 @@
 /*
- * Follows the README and the guides for vitest on this Node. It needs an npm registry. `.ci/run` runs it.
+ * Follows the README and the guide for vitest on this Node. It needs an npm registry. `.ci/run` runs it.
  */
 import { mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";

@@ -1,5 +1,5 @@
 /*
- * Follows the README and the two guides for vitest as they are written. The projects get the packed file, and the versions
+ * Follows the README and the guide for vitest as they are written. The projects get the packed file, and the versions
  * of all other packages that npm chooses today. The tests of one project build on each other.
  */
 import assert from "node:assert";
@@ -25,7 +25,8 @@ export interface Setting {
 
 export const stepMsMax = 1_200_000;
 const guide = manualPage("typescript-nodes.md");
-const propertyGuide = manualPage("property-tests.md");
+const propertyGuide = manualPage("typescript-nodes.md", "Write a property test");
+const afterRepair = ["4. Repair it", "5. Search further"].map((heading) => manualPage("typescript-nodes.md", heading));
 const propertyExamples = examples.filter(({ code }) => code.includes("fast-check"));
 const exampleTest = "register/kv.test.ts";
 
@@ -73,9 +74,9 @@ export function describeFirstSteps(settingOf: () => Setting): void {
       await project.run({ text: repeat, output: ["failure  stale read"], exitCode: 1 });
     });
 
-    test("after the repair, the rest of the guide passes", async () => {
+    test("after the repair, the next steps of the guide pass", async () => {
       repair(project);
-      expect(await project.run(...consoleCommandsOf(guide).slice(2))).toMatch(/1 passed.*^holds.*^holds/ms);
+      expect(await project.run(...afterRepair.flatMap(consoleCommandsOf))).toMatch(/1 passed.*^holds.*^holds/ms);
     });
 
     test("the examples of the guide for property tests pass", async () => {

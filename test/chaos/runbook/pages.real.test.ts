@@ -12,6 +12,7 @@ import { isExpected, type Step } from "../../../scenarios/catalog/runbooks/runbo
 import { unitLines } from "../../../scenarios/catalog/runbooks/service-steps.ts";
 import { operatorSite } from "../../../scenarios/catalog/runbooks/site.ts";
 import { printedBy } from "../../kit/printed.ts";
+import { manualPage } from "../../kit/readme-commands.ts";
 import { root } from "../../tidy/sources.ts";
 
 const runbook = (...args: string[]) => printedBy(() => run(args));
@@ -19,7 +20,7 @@ const runbook = (...args: string[]) => printedBy(() => run(args));
 test("the list and the manual name every runbook", async () => {
   const names = runbooks.map(({ name }) => name);
   expect((await runbook()).stdout.match(/^\S+/gm)).toEqual(names);
-  const manual = readFileSync(join(root, "docs/runbooks.md"), "utf8");
+  const manual = manualPage("member-recovery.md", "Runbooks");
   expect(names.filter((name) => !manual.includes(`\`${name}\``))).toEqual([]);
 });
 

@@ -28,7 +28,9 @@ function projectWith(text: string) {
 }
 
 test("the example of the manual runs, with its fixed and its random faults", async () => {
-  const example = /```ts\n(.*?)```/s.exec(readFileSync(join(root, "docs/scenarios.md"), "utf8"))?.[1] ?? "";
+  const example =
+    /```ts\n(\/\/ my-scenario\.ts\n.*?)```/s.exec(readFileSync(join(root, "docs/faults.md"), "utf8"))?.[1] ??
+    expect.unreachable();
   const { folder, sim } = projectWith(example);
   expect(await sim()).toMatchObject({ code: 0 });
   const history = readFileSync(join(folder, "slow-disks-and-no-leader-1/history.jsonl"), "utf8");

@@ -1,6 +1,6 @@
 /*
  * Compares the crash states with a slow reference. It keeps a plain copy of all files after each call, and combines these
- * copies in each way that docs/disks.md allows. Each write fills a page with one letter.
+ * copies in each way that docs/limits.md#the-disk-model allows. Each write fills a page with one letter.
  */
 
 import assert from "node:assert";

@@ -9,7 +9,10 @@ import { temporaryFolder } from "../../kit/temporary-folder.ts";
 import { core, example, faultline, lateWrite } from "./lease-runs.ts";
 
 test("the manual shows the model of the example", () => {
-  const shown = /^```ts\n(model: \{\n.*?)^```/ms.exec(manualPage("workloads.md"))?.[1] ?? expect.unreachable();
+  const shown =
+    /^```ts\n(model: \{\n.*?)^```/ms.exec(
+      manualPage("store-files.md", "Leases and other choices of the server"),
+    )?.[1] ?? expect.unreachable();
   expect(readFileSync(example, "utf8").replaceAll(/^ {2}/gm, "")).toContain(shown);
 });
 

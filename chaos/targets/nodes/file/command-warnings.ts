@@ -38,7 +38,7 @@ function mistakesIn(name: CommandName, line: string): string[] {
   );
   if (name === "pause" && /\bdocker (?:container )?kill\b/.test(line))
     mistakes.push(
-      'uses docker kill, which can turn off the restart policy until the container\'s next start; use docker pause, as in "Several containers on one machine" in runtimes.md',
+      'uses docker kill, which can turn off the restart policy until the container\'s next start; use docker pause, as in "Several containers on one machine" in your-nodes.md',
     );
   return mistakes;
 }

@@ -1,5 +1,5 @@
 /*
- * A run around an operator's command (docs/procedures.md). Its machines refuse each fault, and it has no connection
+ * A run around an operator's command (docs/your-nodes.md). Its machines refuse each fault, and it has no connection
  * to any node but that of a client. So neither the drill nor a timer can start a node that the command has stopped.
  */
 import { join } from "node:path";

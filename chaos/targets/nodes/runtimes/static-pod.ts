@@ -122,7 +122,10 @@ done | answer`);
   const [, pod = "", podId = "", name = ""] = /_([^_/]+)_([^_/]+)\/([^/]+)\/\d+\.log$/.exec(log) ?? [];
   if (name === "") return unsupported("in a pod that has no log below /var/log/pods");
   if (podId.includes("-"))
-    return unsupported(`in the pod ${pod}, which is not static`, `follow "A StatefulSet" in the manual's runtimes.md`);
+    return unsupported(
+      `in the pod ${pod}, which is not static`,
+      `follow "A StatefulSet" in the manual's your-nodes.md`,
+    );
   if (!/containerd-shim.*k8s\.io/.test(parents))
     return unsupported(`in the static pod ${pod}, but containerd is the only supported runtime of the kubelet`);
   return { supervisor: { type: "staticPod", name }, alias: pod };

@@ -48,7 +48,7 @@ test.for<[Partial<HostFacts>, RegExp]>([
 });
 
 test.for([containerCommand, wslCommand])("the manual has the same command as the message: %s", (command) => {
-  expect(readFileSync(new URL("../../../../docs/platforms.md", import.meta.url), "utf8")).toContain(command);
+  expect(readFileSync(new URL("../../../../docs/README.md", import.meta.url), "utf8")).toContain(command);
 });
 
 test("a platform fits under each name of this computer's processor, and under no other", () => {

@@ -1,15 +1,16 @@
 /*
  * The guide's check for half-done writes, on a sign-up that has one write or two.
  */
-import { chmodSync, readFileSync } from "node:fs";
+import { chmodSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { programNamed } from "../../../../chaos/cluster/programs.ts";
+import { manualPage } from "../../../kit/readme-commands.ts";
 import { temporaryFolder } from "../../../kit/temporary-folder.ts";
 import { whyNotNative } from "../../linux/native.ts";
 import { faultlineIn } from "./crash.ts";
 
-const guide = readFileSync(join(import.meta.dirname, "../../../../docs/test-command.md"), "utf8");
+const guide = manualPage("crash-and-test.md", "Half-done writes");
 const missing = ["busybox", "redis-server"].find((name) => programNamed(name) === undefined);
 const lack = whyNotNative() ?? (missing && `${missing} is not installed`);
 
@@ -24,7 +25,7 @@ test.skipIf(lack).for([
       Procfile:
         "redis: exec redis-server --hz 1 --appendonly yes --appendfsync always\nweb: exec busybox httpd -f -p 8000\n",
       "cgi-bin/sign-up": `#!/bin/sh\n{ redis-cli -e ${writes}; } >&2 && code=201\nprintf 'Status: %s -\\r\\n\\r\\n' \${code-503}\n`,
-      "whole-accounts.sh": /## Half-done writes.*?```sh\n(.*?)```/s.exec(guide)?.[1] ?? expect.unreachable(),
+      "whole-accounts.sh": /```sh\n(.*?)```/s.exec(guide)?.[1] ?? expect.unreachable(),
     });
     chmodSync(join(project, "cgi-bin/sign-up"), 0o755);
     const flags = ["--jobs", "1", "--search-runs", "8", "--no-keep-going", "--check", "sh -e whole-accounts.sh"];

@@ -37,7 +37,7 @@ export async function remember(prefix: string, flags: readonly string[] = []): P
 
 /** Returns the nodes file in the manual that has this text. */
 export function recipeWith(text: string): { readonly nodes: readonly object[] } {
-  const page = ["nodes-files.md", "runtimes.md"].map(manualPage).join("");
+  const page = manualPage("nodes-files.md") + manualPage("your-nodes.md", "Units, containers and static pods");
   const block = page.match(/(?<=```yaml\n)[^`]*/g)?.find((it) => it.includes(text)) ?? expect.fail(`no ${text}`);
   return parse(block.replaceAll("127.0.0.1", "10.0.0.1"));
 }
