@@ -1,21 +1,20 @@
 /*
- * Searches each built-in store in settings that must hold and in settings that must fail, and writes the table of
- * docs/results.md. It takes about 40 minutes, and fails if a verdict is not the expected one.
+ * Searches each built-in store in settings that must hold and in settings that must fail, and prints a table of
+ * the results. It takes about 40 minutes, and fails if a verdict is not the expected one.
  *
  *   npm run drill:stores -- [--jobs 2] [--seed 1] [TARGET…]
  *
- * With targets, it replaces only their rows.
+ * With targets, it searches only those.
  */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { readFileSync, rmSync, writeFileSync } from "node:fs";
+import { readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { parseArgs } from "node:util";
 import type { SearchSummary } from "../../chaos/cli/drill/summary.ts";
 
 const root = join(import.meta.dirname, "../..");
-const page = join(root, "docs/results.md");
 const searchS = { holds: 600, violated: 300 };
 
 /** A target, and the check that it must violate. The long searches come first. */
@@ -59,14 +58,13 @@ async function measure([target, violates]: (typeof rows)[number]): Promise<void>
     process.exitCode = 1;
   const found = [...new Set(causes.map(({ check }) => `\`${check}\``))].join(", ");
   const cells = [`\`${target}\``, tested[0]?.version, verdict, seconds, runs, faults, found || "–"];
-  const lines = readFileSync(page, "utf8").split("\n");
-  const position = lines.findLastIndex((line) => line.startsWith(`| ${cells[0]} |`));
-  writeFileSync(page, lines.with(position, `| ${cells.join(" | ")} |`).join("\n"));
+  console.log(`| ${cells.join(" | ")} |`);
 }
 
 const unknown = positionals.find((name) => !rows.some(([target]) => target === name));
 if (unknown !== undefined) throw new Error(`${unknown} is no row; use ${rows.map(([target]) => target).join(", ")}`);
 const waiting = rows.filter(([target]) => positionals.length === 0 || positionals.includes(target));
+console.log("| target | version | verdict | seconds | runs | faults | violated checks |\n|---|---|---|---|---|---|---|");
 await Promise.all(
   Array.from({ length: Number(values.jobs) }, async () => {
     for (let row = waiting.shift(); row !== undefined; row = waiting.shift()) await measure(row);

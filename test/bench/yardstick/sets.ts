@@ -1,7 +1,7 @@
 /*
- * Finds the tuning servers and their bugs. A server is a folder of test/planted that has a store file.
+ * Names the tuning servers, which are folders of test/planted, and finds their bugs.
  */
-import { existsSync, readdirSync, readFileSync } from "node:fs";
+import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 
 /** A server with its bugs. */
@@ -15,7 +15,7 @@ export interface TuningSet {
 const planted = join(import.meta.dirname, "../../planted");
 
 /** The names of all sets. */
-export const setNames = readdirSync(planted).filter((name) => existsSync(join(planted, name, "store.ts")));
+export const setNames = ["epoch-kv", "list-raft", "small-raft"];
 
 /** Reads the names of the bugs from the calls of `bug` in the server's sources. */
 export function tuningSet(name: string): TuningSet {
