@@ -65,7 +65,7 @@ ${figure("CPU seconds for 95 %", (group) => quantileOf(group, 0.95))}
 | method | \`${command}\`: the same search for every bug, on one thread, until a check is violated. CPU time starts when the program is loaded. The plan must pass that check without the bug. |
 | hardware | ${hardware} |
 
-The search was built without knowing the held-out bugs (\\*), and was tuned on the others. A missed bug stops being held out once the search is changed for it; test/planted/README.md has the first results of all blind bugs.
+The search was built without knowing the held-out bugs (\\*), and was tuned on the others. A missed bug stops being held out once the search is changed for it.
 
 | bug | scope | violated check | runs | CPU seconds | shrunk plan | exhaustive search |
 |---|---|---|--:|--:|--:|---|
