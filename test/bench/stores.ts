@@ -64,7 +64,9 @@ async function measure([target, violates]: (typeof rows)[number]): Promise<void>
 const unknown = positionals.find((name) => !rows.some(([target]) => target === name));
 if (unknown !== undefined) throw new Error(`${unknown} is no row; use ${rows.map(([target]) => target).join(", ")}`);
 const waiting = rows.filter(([target]) => positionals.length === 0 || positionals.includes(target));
-console.log("| target | version | verdict | seconds | runs | faults | violated checks |\n|---|---|---|---|---|---|---|");
+console.log(
+  "| target | version | verdict | seconds | runs | faults | violated checks |\n|---|---|---|---|---|---|---|",
+);
 await Promise.all(
   Array.from({ length: Number(values.jobs) }, async () => {
     for (let row = waiting.shift(); row !== undefined; row = waiting.shift()) await measure(row);
