@@ -27,6 +27,7 @@ import { pairOperations } from "./history/pairs.ts";
 import { rewordedLog } from "./history/shown-history.ts";
 import { type Background, storyOfHistory } from "./history-story.ts";
 import { lossesText } from "./losses.ts";
+import { withMessageSteps } from "./messages/shown.ts";
 import { noFaultText, otherFaultsText } from "./needed-faults.ts";
 import { repeatLine } from "./repeat-line.ts";
 
@@ -165,7 +166,7 @@ export function violationOf(given: CheckedHistory): Omit<Explanation, "repeat"> 
     sentence: `${suspectsText(violation, history)}${shortened(losses?.isFirst && losses.total > 1 ? `the first: ${words}` : words)}${place}`,
     ...(origin !== "" && { origin: shortened(origin) }),
     ...(advice !== undefined && { advice }),
-    steps: steps.map((step) => ({ ...step, text: stepTextOf(step) })),
+    steps: withMessageSteps({ ...run, violation, steps: steps.map((step) => ({ ...step, text: stepTextOf(step) })) }),
   };
 }
 

@@ -26,6 +26,8 @@ export interface TraceEvent {
   readonly answers?: number;
   /** Of a message whose text leaves out some of its bytes. */
   readonly checksum?: number;
+  /** A message of the nodes of a store file, with its whole text. It is routine until a report chooses it. */
+  readonly isOfUser?: true;
   /** The run without faults lacks this message or log line. */
   readonly isExtra?: true;
   /** Present if the member's role or term has changed. */

@@ -5,7 +5,7 @@
 import { assert } from "../../core/index.ts";
 import { masked } from "../../reports/host/secrets.ts";
 import { beliefsText, roleText } from "../../scenarios/history/beliefs.ts";
-import type { TraceEvent } from "../../scenarios/history/trace.ts";
+import type { TraceEvent, TraceKind } from "../../scenarios/history/trace.ts";
 import type { Possibilities } from "../../scenarios/plan/faults/counted-faults.ts";
 import { buildsIn, type Plan, storeIn, traitsOfTarget } from "../../scenarios/plan/plan.ts";
 import { resultsOf } from "../../scenarios/run/checks/conclusion.ts";
@@ -25,6 +25,7 @@ import type { GuestProcess } from "../machine/process.ts";
 import { defaultMode, type PlanScope, type RunMode, type TraceOptions } from "../scopes/scope.ts";
 import { blockedFunctionsOf, blockedText } from "../world/goroutines.ts";
 import { growthPart } from "../world/inspection/leaks.ts";
+import { keptMessagesOf } from "../world/messages/kept.ts";
 import { Repetition } from "../world/repetition.ts";
 import { resultOfWorld } from "../world/result.ts";
 import { shrinkOnGuests } from "../world/shrink.ts";
@@ -112,7 +113,8 @@ async function explain(plan: Plan, { onProgress }: Observed<RunMode> = defaultMo
       const texts = stuck
         .filter(({ goroutines }) => goroutines.length > 0)
         .map((process) => blockedText(process, usual));
-      const trace = ending.trace.filter(({ isRoutine, isLog }) => isLog ?? !isRoutine);
+      const kept = keptMessagesOf(ending.trace, { checks, history }, namesOf(plan));
+      const trace = ending.trace.filter(({ isRoutine, isLog, message }) => isLog ?? (!isRoutine || kept.has(message)));
       const recorder = storeIn(plan) && world.trace;
       return {
         trace,
@@ -224,8 +226,9 @@ async function traceOf(
     const members = server.nodes;
     const damaged = untilMs === undefined ? server.damagedDisks?.() : undefined;
     onDisks?.(damaged ?? new Map(members.map(({ name, machine }) => [name, machine.disk.tree.root])));
-    const shown = (trace?.events ?? []).filter(({ kind }) => kind !== "send").slice(-eventsMax);
-    const events = shown.map(traceLineOf);
+    const events = withoutSendings(trace?.events ?? [])
+      .slice(-eventsMax)
+      .map(traceLineOf);
     const state = beliefsText(
       members.map(({ name, belief, process }) => [name, belief ? roleText(belief) : process ? "running" : "down"]),
     );
@@ -244,9 +247,17 @@ async function traceOf(
   });
 }
 
+/** A message is printed where it ends. One that has no end is printed where it was sent. */
+function withoutSendings(events: readonly TraceEvent[]): TraceEvent[] {
+  const ended = new Set(events.flatMap(({ kind, message }) => (kind === "send" ? [] : message)));
+  return events.filter(({ kind, message }) => kind !== "send" || !ended.has(message));
+}
+
+const fates: { readonly [Kind in TraceKind]?: string } = { send: " (has not arrived)", lose: " (lost)" };
+
 /** An event as `faultline replay --trace` prints it. */
 export const traceLineOf = ({ atMs = 0, sinceStartMs, kind, lane, text }: TraceEvent): string =>
-  `${sinceStartMs === undefined ? "" : "start+"}${(sinceStartMs ?? atMs).toFixed(3)} ms ${kind === "note" ? `${lane} ` : ""}${text}`;
+  `${sinceStartMs === undefined ? "" : "start+"}${(sinceStartMs ?? atMs).toFixed(3)} ms ${kind === "note" ? `${lane} ` : ""}${text}${fates[kind] ?? ""}`;
 
 /** Returns the commands that debug the node. */
 function debuggersOf(process: GuestProcess | undefined, directory: string | undefined): readonly string[] {

@@ -73,6 +73,6 @@ function effectText(effect: Effect | undefined, from: number): string {
 }
 
 /** Quotes the first bytes. */
-export function bytesText(bytes: Uint8Array, countMax: number): string {
+function bytesText(bytes: Uint8Array, countMax: number): string {
   return quoteBytes(Buffer.from(bytes.subarray(0, countMax + 1)).toString("latin1"), countMax, bytes.length);
 }

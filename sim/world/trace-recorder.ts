@@ -27,6 +27,8 @@ export type Decoder = (
   /** Default: `label`. */
   readonly text?: string;
   readonly checksum?: number;
+  /** As in `TraceEvent`. */
+  readonly isOfUser?: boolean;
   /** It answers the previous message. */
   readonly isAnswer?: boolean;
 }>;
@@ -175,6 +177,10 @@ function addMessages(events: TraceEvent[], { client, server, decode, request, re
   const inOrder = [...request.writesAs("request"), ...response.writesAs("response")].sort(
     (a, b) => a.position - b.position,
   );
+  // Only a datagram can arrive twice. It has a connection of its own.
+  const repeats = request.arrivedMarks.flatMap(({ end, place }) =>
+    end > (request.sentMarks.at(-1)?.end ?? 0) ? place : [],
+  );
   let previous = 0;
   for (const found of decode({ request: request.parts, response: response.parts }, inOrder)) {
     const { lane, to, sentAt, arrivedAt } = sides[found.direction];
@@ -182,9 +188,11 @@ function addMessages(events: TraceEvent[], { client, server, decode, request, re
     const routine = found.isRoutine ? ({ isRoutine: true } as const) : {};
     const details = { ...(checksum !== undefined && { checksum }), ...(isAnswer && { answers: previous }) };
     previous = events.length;
-    const common = { lane, to, label, text: `${lane}→${to} ${text}`, message: events.length, ...routine, ...details };
+    const words = found.isOfUser ? ({ isOfUser: true } as const) : { label };
+    const common = { lane, to, ...words, text: `${lane}→${to} ${text}`, message: previous, ...routine, ...details };
     const [sent, arrived] = [sentAt(found.end), arrivedAt(found.end)];
     if (sent !== undefined) events.push({ ...sent, kind: "send", ...common });
     if (arrived !== undefined) events.push({ ...arrived, kind: "receive", ...common });
+    for (const again of found.isOfUser ? repeats : []) events.push({ ...again, kind: "receive", ...common });
   }
 }

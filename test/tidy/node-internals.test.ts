@@ -20,6 +20,6 @@ test("the code that runs JavaScript in the simulator uses no private part of Nod
 });
 
 test("the check sees each file that does", () => {
-  const names = ["event-loop", "fetch", "http", "http2", "probe", "readline", "sockets"];
+  const names = ["event-loop", "fetch", "http-parser", "http", "http2", "probe", "readline", "sockets"];
   expect(usersIn(["sim/node/internals"])).toEqual(names.map((name) => `sim/node/internals/${name}.ts`));
 });

@@ -27,6 +27,7 @@ import {
 import { titlesIn } from "../../explain/history/node-titles.ts";
 import { type ShownEvent, shownHistoryOf } from "../../explain/history/shown-history.ts";
 import { ownTimesOf } from "../../explain/history/summary.ts";
+import { traceWithChosen } from "../../explain/messages/shown.ts";
 import { amountText } from "../../host/html.ts";
 import { type Child, element, type Markup } from "../../host/markup.ts";
 import { type Diagram, diagramOf, type Row, whenOf } from "./diagram.ts";
@@ -113,8 +114,9 @@ export function pictureOf(run: PicturedRun, { rowsMax = 30 } = {}): Markup {
   const explanation = keptExplanationOf(run);
   const violation = firstViolationOf(run);
   const history = run.shownHistory ?? shownHistoryOf(run.history);
-  const recorded = runEventsOf(isOfProgram(explanation) ? withoutFinalReads(history) : history, run.trace);
   const steps = stepsOf(explanation);
+  const trace = traceWithChosen({ ...run, violation, steps });
+  const recorded = runEventsOf(isOfProgram(explanation) ? withoutFinalReads(history) : history, trace);
   const required = requiredSteps(run, steps);
   const isOfCommand = run.tested?.command !== undefined;
   const events = isOfCommand
@@ -251,7 +253,10 @@ function legendOf({ rows }: Diagram, isError: boolean): Markup {
   const swatch = (look: string, text: string) => element("span", {}, element("i", { class: look }), `${text} `);
   const hasRoles = !rows.some(({ event }) => event.isOfMember);
   const notes = [
-    hasRoles && rows.some(({ event }) => /\d\/\d/.test(event.label ?? "")) && "2/5: term 2, index 5",
+    hasRoles && rows.some(({ event }) => !event.isOfUser && /\d\/\d/.test(event.label ?? "")) && "2/5: term 2, index 5",
+    rows.some(({ event }) => event.isOfUser) && "point at a message for its whole text",
+    rows.some(({ event }) => event.isOfUser && / ×\d+$/.test(event.label ?? "")) &&
+      "×3: three such messages, apart from ids and counters",
     rows.some(({ event }) => event.kind === "lose") && "× lost",
     rows.some(({ event }) => event.kind === "send") && "dashed: still in flight",
     rows.some(({ followsGap }) => followsGap) && "dotted line: events left out",
@@ -284,8 +289,10 @@ function foldedSteps(steps: readonly StoryStep[]): ReadonlySet<number> {
     const { atMs, isEvidence, kind } = steps[at] ?? {};
     return atMs === undefined ? 0 : isEvidence || kind === "error" ? 2 : Number(kind !== "call");
   };
-  const count = steps.length > stepsShownMax + 1 ? steps.length - stepsShownMax : 0;
-  return new Set([...steps.keys()].sort((a, b) => rankOf(a) - rankOf(b)).slice(0, count));
+  // The messages of a user's nodes are few, and take no other step's place.
+  const own = [...steps.keys()].filter((at) => steps[at]?.message === undefined);
+  const count = own.length > stepsShownMax + 1 ? own.length - stepsShownMax : 0;
+  return new Set(own.sort((a, b) => rankOf(a) - rankOf(b)).slice(0, count));
 }
 
 /** The headline has told the error already. */

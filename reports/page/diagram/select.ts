@@ -114,13 +114,15 @@ export function selectEvents(events: readonly RunEvent[], subject: Subject): Sel
     weights.unrelated,
   );
   const required = [...stepNumbers].flatMap(([index, number]) => (subject.required?.includes(number - 1) ? index : []));
+  const shown = heaviest(
+    events,
+    weighed,
+    { rowsMax, favoursEnd: true },
+    required.length > 0 ? [...required, ...marked] : [],
+  );
+  const chosenMessages = events.flatMap(({ isOfUser, isRoutine }, index) => (isOfUser && !isRoutine ? index : []));
   return {
-    shown: heaviest(
-      events,
-      weighed,
-      { rowsMax, favoursEnd: true },
-      required.length > 0 ? [...required, ...marked] : [],
-    ),
+    shown: [...new Set([...shown, ...chosenMessages])].sort((a, b) => a - b),
     evidence: marked,
     stepNumbers,
   };

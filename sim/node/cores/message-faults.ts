@@ -6,6 +6,7 @@
 import { inspect } from "node:util";
 import { type Random, unreachable } from "../../../core/index.ts";
 import { masked } from "../../../reports/host/secrets.ts";
+import { withShortWords } from "../../../scenarios/history/message-text.ts";
 import type { MessageFault, PlannedFault } from "../../../scenarios/plan/faults/faults.ts";
 import { anyClient, anyNode, fitsEnd } from "../../../scenarios/plan/faults/messages.ts";
 import { upTo } from "../../../scenarios/random-values.ts";
@@ -126,19 +127,14 @@ export class MessageFaults {
 
 const endIdle = ({ report }: Armed): void => report?.(skipped("it met no message"));
 
-const textLengthMax = 400;
-const shown = { breakLength: Infinity, compact: true, depth: 4, maxArrayLength: 8, maxStringLength: null } as const;
+const shown = { breakLength: Infinity, compact: true, depth: 6, maxArrayLength: 8, maxStringLength: null } as const;
 /** A secret that is cut off would escape its mask, so long strings are shortened last. */
-export function textOf(body: unknown): string {
-  const text = masked(inspect(body, shown)).replace(/([^'"\s]{40})[^'"\s]+/g, "$1…");
-  return text.length > textLengthMax ? `${text.slice(0, textLengthMax)}…` : text;
-}
+export const textOf = (body: unknown): string => withShortWords(masked(inspect(body, shown)));
 
 function subjectOf({ from, to, body }: Sighting): string {
-  if (from === anyClient) return `the request ${textOf(body)} to ${to}`;
-  return to === anyClient
-    ? `the answer ${textOf(body)} of ${from}`
-    : `the message ${textOf(body)} from ${from} to ${to}`;
+  const text = textOf(body);
+  if (from === anyClient) return `the request ${text} to ${to}`;
+  return to === anyClient ? `the answer ${text} of ${from}` : `the message ${text} from ${from} to ${to}`;
 }
 
 function fateOf(fault: MessageFault, bound = ""): string {

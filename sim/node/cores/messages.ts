@@ -25,6 +25,8 @@ interface MessageParts {
   readonly nowMs: () => number;
   /** No message may overtake another one on its link. */
   readonly isOrdered: boolean;
+  /** A node without a process loses its messages. */
+  readonly isDown: (end: number) => boolean;
   /** Only in a recorded run. */
   readonly trace: ((event: Omit<TraceEvent, "position">) => void) | undefined;
 }
@@ -43,8 +45,6 @@ interface Route {
   /** The deliveries of an ordered link that wait for their turn. */
   readonly waiting: (() => void)[];
   lastArrivalNs: number;
-  /** By type: the last message without its numbers. Only a recorded run has them. */
-  readonly outlines: Map<unknown, string>;
 }
 
 type Deliver<Body> = (body: Body, from: number, to: number) => void;
@@ -56,13 +56,12 @@ interface Copy<Body> {
   readonly isInTurn: boolean;
   readonly body: Body;
   readonly deliver: Deliver<Body>;
-  readonly traceAs: ((kind: "receive") => void) | undefined;
+  readonly traceAs: ((kind: "receive" | "lose") => void) | undefined;
 }
 
 /** A narrow link counts each message with this size. */
 const messageBytes = 200;
 const toItselfNs = 10 * nsPerUs;
-const labelLengthMax = 60;
 
 export class Messages {
   readonly #parts: MessageParts;
@@ -90,7 +89,6 @@ export class Messages {
         inLastMs: 0,
         waiting: [],
         lastArrivalNs: 0,
-        outlines: new Map(),
       })),
     );
     // A cut loses the messages that a clog has held.
@@ -110,7 +108,7 @@ export class Messages {
     const { link } = route;
     const isRare = from !== clientEnd && to !== clientEnd && this.#rare.count(typeOf(body));
     const hit = link && this.#hitOf(route, body, isRare);
-    const traceAs = trace && this.#tracerOf(route, body, isRare || hit !== undefined);
+    const traceAs = trace && this.#tracerOf(route, body);
     if (hit?.fault === "loseMessage") {
       traceAs?.("lose");
       return 0;
@@ -165,7 +163,7 @@ export class Messages {
     // Adding a text to the digest for each message would take a twentieth of the run. So each answer adds a hash of them.
     this.#hash = combine32(this.#hash + route.number, timeline.nowNs);
     if (route.to === anyClient) timeline.note(`${route.from} answers after the messages ${this.#hash}`);
-    traceAs?.("receive");
+    traceAs?.(this.#parts.isDown(route.toEnd) ? "lose" : "receive");
     deliver(body, route.fromEnd, route.toEnd);
   }
 
@@ -188,24 +186,10 @@ export class Messages {
   }
 
   /** Records the sending. Returns a function that records what becomes of the message. */
-  #tracerOf({ from, to, outlines }: Route, body: unknown, isNotable: boolean) {
-    const text = textOf(body);
-    // A heartbeat differs from the last one only in its numbers. The history has the calls of the clients.
-    const outline = text.replace(/(?<=: )[\d.]+/g, "");
-    const isRoutine = from === anyClient || to === anyClient || outlines.get(typeOf(body)) === outline;
-    outlines.set(typeOf(body), outline);
-    const label = text.length > labelLengthMax ? `${text.slice(0, labelLengthMax - 1)}…` : text;
-    const message = this.#traced++;
+  #tracerOf({ from, to }: Route, body: unknown) {
+    const common = { lane: from, to, text: `${from}→${to} ${textOf(body)}`, message: this.#traced++ };
     const traceAs = (kind: "send" | "receive" | "lose"): void =>
-      this.#parts.trace?.({
-        kind,
-        lane: from,
-        to,
-        label,
-        text: `${from}→${to} ${text}${kind === "lose" ? " is lost" : ""}`,
-        message,
-        ...(isRoutine && !isNotable && { isRoutine }),
-      });
+      this.#parts.trace?.({ kind, ...common, isRoutine: true, isOfUser: true });
     traceAs("send");
     return traceAs;
   }

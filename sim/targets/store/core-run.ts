@@ -14,7 +14,7 @@ import { withBaseline } from "../../../scenarios/targets/store/trial/baseline.ts
 import { Clock } from "../../machine/clock.ts";
 import { windowed } from "../../machine/windowed-random.ts";
 import { MessageFaults } from "../../node/cores/message-faults.ts";
-import { Messages } from "../../node/cores/messages.ts";
+import { clientEnd, Messages } from "../../node/cores/messages.ts";
 import type { CoreProcess } from "../../node/cores/process.ts";
 import { refuseRealWork } from "../../node/cores/real-work.ts";
 import { CoreSandbox, fractionOf, type Runner } from "../../node/cores/sandbox.ts";
@@ -140,6 +140,7 @@ class CoreCluster {
       faults,
       nowMs,
       isOrdered,
+      isDown: (end) => end !== clientEnd && this.#nodes[end - 1]?.process?.hasEnded !== false,
       ips: [clientsIp, ...plan.members.map((_, position) => ipOf(position))],
       trace: options.isRecorded ? (event) => file.world?.trace?.add(event) : undefined,
     });

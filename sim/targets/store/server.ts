@@ -3,6 +3,7 @@
  */
 
 import { assert } from "../../../core/index.ts";
+import { presentMask } from "../../../reports/host/secrets.ts";
 import { unreported } from "../../../scenarios/history/operations.ts";
 import { type BudgetTerms, termsOfStore } from "../../../scenarios/plan/budget-limits.ts";
 import { buildsIn, type Plan, storeIn } from "../../../scenarios/plan/plan.ts";
@@ -21,7 +22,7 @@ import { repetitionGap } from "../../../scenarios/targets/store/trial/baseline.t
 import { isTrial } from "../../../scenarios/targets/store/trial/trial.ts";
 import type { RunResult, Snapshot, Source } from "../../../scenarios/verdict/run-result.ts";
 import type { Project } from "../../linux/files/project.ts";
-import { bytesText } from "../../world/repetition.ts";
+import { briefDecoderOf } from "../../world/messages/decoder.ts";
 import type { CoreMessages, GuestServer } from "../../world/server.ts";
 import type { Stage } from "../../world/stage.ts";
 import type { Decoder } from "../../world/trace-recorder.ts";
@@ -181,7 +182,7 @@ export class GuestStore extends StoreServer implements GuestServer {
   }
 
   decoderOf(): Decoder {
-    return writesOf;
+    return briefDecoderOf(presentMask());
   }
 }
 
@@ -202,16 +203,3 @@ function testedOf(program: string, plan: Plan): GuestServer["origin"]["tested"] 
     flags: textsOfSettings(plan),
   };
 }
-
-const shownBytesMax = 300;
-
-/** The protocol is unknown, so each write counts as a message. Only `replay --trace` shows them. */
-const writesOf: Decoder = function* (writes) {
-  for (const direction of ["request", "response"] as const) {
-    let end = 0;
-    for (const bytes of writes[direction]) {
-      end += bytes.length;
-      yield { direction, end, label: bytesText(bytes, shownBytesMax), isRoutine: true };
-    }
-  }
-};

@@ -3,7 +3,7 @@
  * occurrence is found too. Sender and receiver do not count, because a retry often goes to another machine.
  */
 
-import { isOpaque } from "./message-text.ts";
+import { isOpaque } from "../../../history/message-text.ts";
 import { loadMsOf, type Output, outputsMax, outputsOf, type RecordedRun } from "./outputs.ts";
 
 /** An output that the run without faults lacks. */

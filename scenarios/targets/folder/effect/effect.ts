@@ -6,12 +6,12 @@
 import type { HistoryEvent } from "../../../history/history.ts";
 import { reportsError } from "../../../history/logs/end-reason.ts";
 import { logLineOf } from "../../../history/logs/lines.ts";
+import { quoted } from "../../../history/message-text.ts";
 import type { TraceEvent } from "../../../history/trace.ts";
 import { faultTable, isFaultName } from "../../../plan/faults/faults.ts";
 import type { StoryStep } from "../../../verdict/run-result.ts";
 import { isRuled } from "../run/complaints.ts";
 import { type Comparison, compare } from "./comparison.ts";
-import { quoted } from "./message-text.ts";
 import { loadMsOf, type Output, outputsOf, type RecordedRun } from "./outputs.ts";
 import { delayMs, type Exchange, ranked } from "./ranking.ts";
 

@@ -5,9 +5,9 @@
 import type { HistoryEvent } from "../../../history/history.ts";
 import { hasFields, logLineOf } from "../../../history/logs/lines.ts";
 import { withoutStacks } from "../../../history/logs/stack-lines.ts";
+import { isOpaque } from "../../../history/message-text.ts";
 import type { TraceEvent } from "../../../history/trace.ts";
 import { kindOf } from "../folder.ts";
-import { isOpaque } from "./message-text.ts";
 
 /** A run with all its messages and log lines. */
 export interface RecordedRun {

@@ -6,11 +6,11 @@
 import type { FaultEvent } from "../../../history/history.ts";
 import { isOfNetwork, reportsError } from "../../../history/logs/end-reason.ts";
 import { logLineOf } from "../../../history/logs/lines.ts";
+import { isOpaque } from "../../../history/message-text.ts";
 import { isRepairName } from "../../../plan/faults/faults.ts";
 import { testMachine } from "../folder.ts";
 import { roleOfWords } from "../search/request-roles.ts";
 import type { Comparison } from "./comparison.ts";
-import { isOpaque } from "./message-text.ts";
 import { isAmong, type Output } from "./outputs.ts";
 
 /** A log line, or a message with its reply. */

@@ -9,8 +9,9 @@ import { effectOf } from "../../../../scenarios/targets/folder/effect/effect.ts"
 import type { RecordedRun } from "../../../../scenarios/targets/folder/effect/outputs.ts";
 import type { Step } from "../../../../scenarios/targets/folder/run/port.ts";
 import { lossTexts, storyOf } from "../../../../scenarios/targets/folder/run/story.ts";
-import { messageDecoderOf, quotedStartOf } from "../../../../sim/targets/folder/messages.ts";
+import { quotedStartOf } from "../../../../sim/targets/folder/messages.ts";
 import { Trail } from "../../../../sim/targets/folder/trail.ts";
+import { messageDecoderOf } from "../../../../sim/world/messages/decoder.ts";
 import { TraceRecorder } from "../../../../sim/world/trace-recorder.ts";
 
 const bytesOf = (text: string) => Buffer.from(text, "latin1");
@@ -25,7 +26,7 @@ test.for<[string, string]>([
   [frame("Q", `${sql}\0`), sql],
   [frame("P", `\0${sql}\0\0\0`) + frame("B", "\0\0\0\0\0\x01\0\0\0\x017\0\0") + frame("S", ""), `${sql} | 7`],
   [frame("D", "\0\x01\0\0\0\x0242") + frame("C", "SELECT 1\0") + frame("Z", "I"), "42 | SELECT 1"],
-  ["\x17\x03\x03\0\x05hello", "(TLS, 10 bytes)"],
+  ["\x17\x03\x03\0\x05hello", "(encrypted by TLS, 10 bytes)"],
   ["\x01\xff\x1b[2J", "(6 bytes)"],
 ])("the message %j reads as %j", ([sent, text]) => {
   expect(quotedStartOf(bytesOf(sent), maskOf())).toBe(`"${text}"`);

@@ -3,8 +3,8 @@
  * headers that each HTTP library adds.
  */
 
-import { counted, firstWords, lastWords } from "../../../../core/text.ts";
-import { printable } from "../../../history/logs/identity.ts";
+import { counted, firstWords, lastWords } from "../../core/text.ts";
+import { printable } from "./logs/identity.ts";
 
 /** What a report shows of a message. */
 export interface MessageText {
@@ -26,7 +26,7 @@ const unprintable = /[^\P{Cc}\t\r\n]|\ufffd/u;
 export function messageTextOf(start: string, sizeBytes: number): MessageText {
   const size = counted(sizeBytes, "byte");
   const type = start.charCodeAt(0);
-  if (type >= 20 && type <= 23 && start[1] === "\x03") return textOf(`(TLS, ${size})`, true);
+  if (type >= 20 && type <= 23 && start[1] === "\x03") return textOf(`(encrypted by TLS, ${size})`, true);
   const isBinary = unprintable.test(start);
   const [head = "", ...rest] = start.split("\r\n\r\n");
   const [first = "", ...headers] = head.trimEnd().split("\r\n");
@@ -42,7 +42,7 @@ export function messageTextOf(start: string, sizeBytes: number): MessageText {
 }
 
 /** Whether the label has only the size of its message, and perhaps its first bytes. */
-export const isOpaque = (label: string): boolean => /^\((?:TLS, )?\d+ bytes?\)(?: [\da-f]+)?$/.test(label);
+export const isOpaque = (label: string): boolean => /^\((?:encrypted by TLS, )?\d+ bytes?\)(?: [\da-f]+)?$/.test(label);
 
 const textOf = (text: string, isBinary: boolean, label = text): MessageText => ({
   text: bounded(text),
@@ -52,6 +52,9 @@ const textOf = (text: string, isBinary: boolean, label = text): MessageText => (
 
 const joined = (parts: readonly string[]): string =>
   parts.flatMap((part) => part.replace(/\s+/g, " ").trim() || []).join(separator);
+
+/** Cuts each long word of a masked text, so that a large value leaves room for the fields after it. */
+export const withShortWords = (text: string): string => bounded(text.replace(/([^'"\s,]{100})[^'"\s,]+/g, "$1…"));
 
 const bounded = (text: string): string =>
   printable(text.length <= lengthMax ? text : `${firstWords(text, lengthMax)}…`);
