@@ -45,6 +45,7 @@ const shares = {
   repeat: 0.5,
   partner: 0.9,
   cause: 0.8,
+  otherValue: 0.95,
   sameShape: 0.8,
   sameShapeAndLink: 0.7,
   sameSeries: 0.4,
@@ -53,8 +54,8 @@ const shares = {
   /** No step and no marked call is near its time. */
   remote: 0.35,
 } as const;
-/** A value explains more where it fails to arrive in time. */
-const disturbedValueFactor = 1.3;
+/** A value explains more where it fails to arrive in time, or comes back. */
+const unusualValueFactor = 1.3;
 const causesMax = 3;
 const nearMs = 1_000;
 /** A shape is rare if less than one of so many messages has it. */
@@ -137,11 +138,21 @@ function valuesOf(steps: readonly StoryStep[]): Values {
   );
 }
 
+/** A value counts where a link first carries it, and where it comes back after another value has replaced it. */
 function* valueReasonsOf(deliveries: readonly Delivery[], values: Values): Iterable<Reason> {
-  for (const [value, { weight }] of values) {
-    const carriers = deliveries.filter((it) => it.values.includes(value));
-    for (const [first] of Map.groupBy(carriers, (it) => `${it.from} ${it.to} ${hasArrived(it)}`).values())
-      if (first !== undefined) yield [first, first.fate === "arrives" ? weight : weight * disturbedValueFactor];
+  const isMarked = (value: string): boolean => values.get(value)?.weight === weights.value.evidence;
+  for (const ofLink of Map.groupBy(deliveries, (it) => `${it.from} ${it.to} ${hasArrived(it)}`).values()) {
+    const seen = new Set<string>();
+    let latest: readonly string[] = [];
+    for (const delivery of ofLink) {
+      for (const value of delivery.values) {
+        const weight = values.get(value)?.weight ?? 0;
+        if (!seen.has(value)) yield [delivery, delivery.fate === "arrives" ? weight : weight * unusualValueFactor];
+        else if (isMarked(value) && !latest.includes(value)) yield [delivery, weight * unusualValueFactor];
+        seen.add(value);
+      }
+      if (delivery.values.some(isMarked)) latest = delivery.values;
+    }
   }
 }
 
@@ -188,10 +199,12 @@ function* triggerReasonsOf(deliveries: readonly Delivery[], steps: readonly Stor
 }
 
 function heaviest(deliveries: readonly Delivery[], reasons: readonly Reason[], countMax: number): Delivery[] {
-  const best = new Map<Delivery | undefined, number>();
+  const best = new Map<Delivery, number>();
+  const raise = (delivery: Delivery, weight: number) => best.set(delivery, Math.max(weight, best.get(delivery) ?? 0));
   for (const [delivery, weight] of reasons) {
-    best.set(delivery, Math.max(weight, best.get(delivery) ?? 0));
-    best.set(delivery.partner, Math.max(weight * shares.partner, best.get(delivery.partner) ?? 0));
+    const { partner } = delivery;
+    raise(delivery, weight);
+    if (partner !== undefined) raise(partner, weight * shares.partner * (isNews(partner) ? 1 : shares.repeat));
   }
   const left = deliveries.flatMap((delivery, at) =>
     best.has(delivery)
@@ -211,6 +224,7 @@ function heaviest(deliveries: readonly Delivery[], reasons: readonly Reason[], c
 function shareAfter(chosen: Delivery, other: Delivery): number {
   if (other.series === chosen.series) return shares.sameSeries;
   if (other.shape !== chosen.shape || other.fate !== chosen.fate) return 1;
+  if (other.values.join() !== chosen.values.join()) return shares.otherValue;
   return other.from === chosen.from && other.to === chosen.to ? shares.sameShapeAndLink : shares.sameShape;
 }
 
