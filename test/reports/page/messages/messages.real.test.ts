@@ -23,15 +23,15 @@ function faultline(...words: string[]): string {
   return stdout + stderr;
 }
 
-/** Cuts off n2 until the end. */
-async function failureOf(target: string, voters: number) {
-  const cut = scenario({ name: "cut", cluster: { voters }, durationMs: 3_000, faults: [at(200).isolate("n2")] });
+/** Cuts off that node until the end. */
+async function failureOf(target: string, voters: number, node: "n2" | "leader") {
+  const cut = scenario({ name: "cut", cluster: { voters }, durationMs: 3_000, faults: [at(200).isolate(node)] });
   const [run] = await runScenario(cut, { target, out: temporaryFolder(), seeds: [1] });
   const { failure = "", report = "", digest } = run ?? expect.unreachable();
   return { failure, report, digest, directory: dirname(report) };
 }
 
-const ofSockets = () => failureOf(`${join(import.meta.dirname, "store.mjs")}:token=${secret}`, 2);
+const ofSockets = () => failureOf(`${join(import.meta.dirname, "store.mjs")}:token=${secret}`, 2, "n2");
 
 test("the steps and the trace of a server have its WebSocket messages as text, and no file has its secret", async () => {
   const { failure, directory, digest } = await ofSockets();
@@ -60,8 +60,9 @@ test.skipIf(hasNoBrowser)("the diagram of a chatty Raft has a few readable arrow
   const { failure, report } = await failureOf(
     join(import.meta.dirname, "../../../planted/ts-raft/core.mts:bug=read"),
     3,
+    "leader",
   );
-  expect(failure).toMatch(/n\d to n2: append from:\d term:2 .*\(lost/);
+  expect(failure).toMatch(/n\d to n\d: append from:\d term:2 .*\(lost/);
   const browser = await chromium.launch({ executablePath: executablePath ?? "chromium", timeout: 0 });
   onTestFinished(() => browser.close());
   const page = await browser.newPage({ viewport: { width: 1_300, height: 900 } });
@@ -81,7 +82,7 @@ test.skipIf(hasNoBrowser)("the diagram of a chatty Raft has a few readable arrow
       expect.objectContaining({
         isLost: true,
         label: expect.stringMatching(/^append from:\d term:2 .* ×\d+$/),
-        whole: expect.stringMatching(/^n\d→n2 \{ type: 'append', .* \} \(lost, ×\d+\)$/),
+        whole: expect.stringMatching(/^n\d→n\d \{ type: 'append', .* \} \(lost, ×\d+\)$/),
       }),
       expect.objectContaining({ isLost: false, label: expect.stringMatching(/^append .*term:2 .*value:v\d+/) }),
     ]),
