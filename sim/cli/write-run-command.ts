@@ -13,11 +13,11 @@ import { unlessInterrupted, unlessTimeIsUp } from "../../reports/host/interrupti
 import { replaceTextFile } from "../../reports/host/output.ts";
 import { simulatorScript } from "../../reports/page/scripts.ts";
 import { type AnyPlan, isGuestPlan } from "../../scenarios/plan/any-plan.ts";
-import type { PlannedTarget } from "../../scenarios/plan/plan.ts";
+import { type PlannedTarget, storeIn } from "../../scenarios/plan/plan.ts";
 import { budgetsCheck, hangsBusily } from "../../scenarios/run/budget/excess.ts";
 import { withOverrun } from "../../scenarios/targets/store/limits.ts";
 import type { RunResult } from "../../scenarios/verdict/run-result.ts";
-import { shrunkEvidenceOf } from "../../scenarios/verdict/signature/signatures.ts";
+import { shrunkEvidenceOf, toldCausesOf } from "../../scenarios/verdict/signature/signatures.ts";
 import { defaultMode, type RunMode } from "../scopes/scope.ts";
 import { ownScopeOf } from "../scopes/scopes.ts";
 import { type FailureShrinking, showingCauseOf, shrinkFailure } from "../search/shrink-failure.ts";
@@ -95,7 +95,8 @@ export async function explainRun(path: string, run: RunResult<AnyPlan>, how: Shr
   )
     return writeRun(path, run);
   if (run.verdict === "violated" && !isEmpty(how.budget) && how.signal?.aborted !== true) {
-    return writeRun(path, run, (await shrunkRunOf(run, join(path, "shrunk.json"), how)).shrunk);
+    const { shrunk } = await shrunkRunOf(run, join(path, "shrunk.json"), how);
+    return writeRun(path, await withMessages(run, how), shrunk);
   }
   const again = await explanationRunOf(run.plan, how);
   const { story, lastStep, trace, goroutines, history, overrun } = repeated(run, again, how);
@@ -103,6 +104,15 @@ export async function explainRun(path: string, run: RunResult<AnyPlan>, how: Shr
   // Only the recorded run knows which node has answered a store's client.
   const answers = history.some((event) => "answeredBy" in event) && { history };
   return writeRun(path, { ...withOverrun(run, overrun), ...told, ...answers, ...(trace && { trace }) });
+}
+
+/** Only the first cause of a run is shrunk. So the whole run of a store file is recorded if it has further ones. */
+async function withMessages(run: RunResult<AnyPlan>, how: Shrinking): Promise<RunResult<AnyPlan>> {
+  const further = toldCausesOf(run.causes ?? []).slice(1);
+  if (storeIn(run.plan) === undefined || further.every(({ known }) => known !== undefined)) return run;
+  const again = await explanationRunOf(run.plan, how);
+  const trace = again?.digest === run.digest ? again?.trace?.filter(({ isOfUser }) => isOfUser) : undefined;
+  return trace?.length ? { ...run, trace } : run;
 }
 
 /**

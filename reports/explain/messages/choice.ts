@@ -32,6 +32,8 @@ const weights = {
   call: { own: 70, other: 35 },
   disturbed: 75,
   lost: 70,
+  /** The first message of its shape on a link that has lost some. The factor of an unusual value applies if one was lost. */
+  resumed: 60,
   /** The last news that the node of the wrong answer had. */
   lastNews: 55,
   rare: 55,
@@ -56,6 +58,8 @@ const shares = {
 } as const;
 /** A value explains more where it fails to arrive in time, or comes back. */
 const unusualValueFactor = 1.3;
+/** Each new connection has the same one. */
+const handshake = /^(?:101 |GET .* \| upgrade: )/i;
 const causesMax = 3;
 const nearMs = 1_000;
 /** A shape is rare if less than one of so many messages has it. */
@@ -77,12 +81,16 @@ export function chosenMessagesOf(failure: Failure, countMax: number): Chosen[] {
   const lastMs = history.findLast((event) => event.type !== "meta")?.atMs ?? 0;
   const all = deliveriesOf(trace, { endMs, lastMs, valuesIn });
   // The start of the nodes comes before the history. It only explains a failure of its own.
-  const deliveries = all.filter(({ event }) => endMs === 0 || event.sinceStartMs === undefined);
+  const deliveries = all.filter(
+    ({ event, text, fate }) =>
+      (endMs === 0 || event.sinceStartMs === undefined) && !(fate === "arrives" && handshake.test(text)),
+  );
   const final = history.filter((event) => event.type === "phase").find(({ phase }) => phase === "final");
   const finalMs = final !== undefined && calls.some(({ toMs }) => toMs < final.atMs) ? final.atMs : Infinity;
   const reasons = [
     ...ownReasonsOf(deliveries, [...calls.map(({ toMs }) => toMs), ...steps.flatMap(({ atMs }) => atMs ?? [])]),
     ...valueReasonsOf(deliveries, values),
+    ...resumptionReasonsOf(deliveries),
     ...callReasonsOf(deliveries, calls),
     ...triggerReasonsOf(deliveries, steps),
   ].map(([it, weight]): Reason => [it, msOf(it.sent) >= finalMs ? weight * shares.final : weight]);
@@ -152,6 +160,23 @@ function* valueReasonsOf(deliveries: readonly Delivery[], values: Values): Itera
         seen.add(value);
       }
       if (delivery.values.some(isMarked)) latest = delivery.values;
+    }
+  }
+}
+
+function* resumptionReasonsOf(deliveries: readonly Delivery[]): Iterable<Reason> {
+  for (const ofLink of Map.groupBy(deliveries, ({ from, to }) => `${from} ${to}`).values()) {
+    let gap: { hasValue: boolean; endMs?: number; readonly shapes: Set<string> } | undefined;
+    for (const delivery of ofLink) {
+      if (delivery.fate === "lost") {
+        if (gap === undefined || gap.endMs !== undefined) gap = { hasValue: false, shapes: new Set() };
+        gap.hasValue ||= delivery.values.length > 0;
+      } else if (gap !== undefined && hasArrived(delivery) && !gap.shapes.has(delivery.shape)) {
+        gap.endMs ??= msOf(delivery.event);
+        gap.shapes.add(delivery.shape);
+        if (msOf(delivery.event) - gap.endMs <= nearMs)
+          yield [delivery, weights.resumed * (gap.hasValue ? unusualValueFactor : 1)];
+      }
     }
   }
 }
