@@ -144,7 +144,7 @@ test.for<[string, Sent[], string[]]>([
   expect(textsOf(writes)).toEqual(texts);
 });
 
-test("the messages do not depend on where the packets end", () => {
+test("the messages do not depend on where the packets end", async () => {
   const streams = [
     bytesOf(`${post}POST /b HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\n1\r\nx\r\n2\r\nyz\r\n0\r\n\r\n${get}`),
     bytesOf('{"a":1}\n{"b":[2]}\n[3]\n'),
@@ -156,7 +156,7 @@ test("the messages do not depend on where the packets end", () => {
     const answer: Sent[] = whole.includes("Upgrade") ? [["b", opened]] : [];
     expect(textsOf([...parts, ...answer])).toEqual(textsOf([["a", whole], ...answer]));
   });
-  fc.assert(property, { seed: 1 });
+  await fc.assert(property);
 });
 
 test("of a packet that a broken connection cuts, only the whole messages arrive", () => {
