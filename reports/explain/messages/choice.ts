@@ -229,7 +229,9 @@ function heaviest(deliveries: readonly Delivery[], reasons: readonly Reason[], c
   for (const [delivery, weight] of reasons) {
     const { partner } = delivery;
     raise(delivery, weight);
-    if (partner !== undefined) raise(partner, weight * shares.partner * (isNews(partner) ? 1 : shares.repeat));
+    // A heartbeat often precedes a message by chance, but the answers to different questions can be equal.
+    if (partner !== undefined && (isNews(partner) || partner.sent.position > delivery.sent.position))
+      raise(partner, weight * shares.partner * (isNews(partner) ? 1 : shares.repeat));
   }
   const left = deliveries.flatMap((delivery, at) =>
     best.has(delivery)

@@ -1,0 +1,98 @@
+/*
+ * Which messages of a user's nodes become steps, and in which words.
+ */
+import { expect, test } from "vitest";
+import { traceWithChosen, withMessageSteps } from "../../../reports/explain/messages/shown.ts";
+import type { HistoryEvent } from "../../../scenarios/history/history.ts";
+import type { TraceEvent } from "../../../scenarios/history/trace.ts";
+import type { StoryStep } from "../../../scenarios/verdict/run-result.ts";
+
+/** Without times of arrival, it takes 1 ms. */
+type Message = readonly [sentMs: number, link: string, text: string, arrivalsMs?: readonly number[]];
+
+function traceOf(messages: readonly Message[]): TraceEvent[] {
+  return messages
+    .flatMap(([sentMs, link, text, arrivalsMs = [sentMs + 1]], message) => {
+      const [lane = "", to = ""] = link.split("→");
+      const common = { lane, to, message, text: `${link} ${text}`, isOfUser: true, isRoutine: true } as const;
+      return [sentMs, ...arrivalsMs].map((atMs, at) => ({ ...common, atMs, kind: at ? "receive" : "send" }) as const);
+    })
+    .sort((a, b) => a.atMs - b.atMs)
+    .map((event, position) => ({ ...event, position }));
+}
+
+const violation = { rule: "r", text: "", calls: [], watches: [] };
+const history: HistoryEvent[] = [{ type: "phase", phase: "final", atMs: 9_000 }];
+const calls: StoryStep[] = [
+  { kind: "call", atMs: 100, text: 'call 1 at n1: put "k" = "old" → done', isEvidence: true },
+  { kind: "call", atMs: 200, text: 'call 2 at n1: put "k" = "new" → done', isEvidence: true },
+  { kind: "call", atMs: 900, text: 'call 3 at n2: get "k" → "k" = "old"', isEvidence: true },
+];
+const beats = Array.from({ length: 80 }, (_, n): Message => [10 * n + 5, "n3→n1", `{"type":"beat","n":${n}}`]);
+const copy = (value: string): string => `{"value":"${value}","type":"copy"}`;
+
+const toldOf = (messages: readonly Message[], steps = calls): string[] =>
+  withMessageSteps({ trace: traceOf([...beats, ...messages]), history, violation, steps })
+    .filter(({ kind }) => kind === "send")
+    .map(({ atMs, text }) => `${atMs} ${text}`);
+
+test.for<[string, Message[], string[]]>([
+  ["only heartbeats", [], []],
+  [
+    "a value that reaches one of two nodes",
+    [
+      [200, "n1→n2", copy("new"), []],
+      [200, "n1→n3", copy("new")],
+    ],
+    ["200 n1 to n2: copy value:new (lost)", "201 n1 to n3: copy value:new"],
+  ],
+  [
+    "one message to two nodes",
+    [
+      [200, "n1→n2", copy("new")],
+      [200, "n1→n3", copy("new")],
+    ],
+    ["201 n1 to n2, n3: copy value:new"],
+  ],
+  [
+    "a message that comes twice",
+    [[100, "n1→n2", copy("old"), [101, 500]]],
+    ["101 n1 to n2: copy value:old", "500 n1 to n2: copy value:old (again, sent at 0.100 s)"],
+  ],
+  ["a late one", [[100, "n1→n2", copy("old"), [500]]], ["500 n1 to n2: copy value:old (sent at 0.100 s)"]],
+  [
+    "one that comes after the failure",
+    [[200, "n1→n2", copy("new"), [950]]],
+    ["200 n1 to n2: copy value:new (still in flight)"],
+  ],
+  ["one that is sent after the failure", [[950, "n1→n2", copy("new")]], []],
+  [
+    "lost heartbeats with a counter",
+    Array.from({ length: 40 }, (_, n): Message => [300 + 10 * n, "n1→n2", `ping ${n}`, []]),
+    ["300 n1 to n2: ping 0 (lost, ×40)"],
+  ],
+  [
+    "a long message with its value in the middle",
+    [[200, "n1→n2", `{${'"before":1,'.repeat(10)}"value":"new"${',"after":2'.repeat(10)}}`]],
+    [`201 n1 to n2: ${"before:1 ".repeat(6)}… value:new ${"after:2 ".repeat(3)}…`],
+  ],
+  [
+    "quoted texts that look like numbers or have punctuation",
+    [[200, "n1→n2", 'POST /a | {"v":"new","n":"7","s":"a, b: {c}"} | Id: 7']],
+    ['201 n1 to n2: POST /a | v:new n:"7" s:"a, b: {c}" | Id: 7'],
+  ],
+])("the steps of a run with %s", ([, messages, told]) => {
+  expect(toldOf(messages)).toEqual(told);
+});
+
+test("messages take only the room that the other steps leave on a screen", () => {
+  const messages = [..."abcdefgh"].map((word, at): Message => [300 + at, "n1→n2", word, []]);
+  const withFaults = (length: number) => [...calls, ...Array<StoryStep>(length).fill({ kind: "fault", text: "" })];
+  expect([0, 13, 20].map((length) => toldOf(messages, withFaults(length)).length)).toEqual([6, 2, 0]);
+});
+
+test("the trace of an earlier release, or of another target, stays as it is", () => {
+  const trace = traceOf(beats).map(({ isOfUser: _, ...event }) => event);
+  const failure = { trace, history, violation, steps: calls };
+  expect([withMessageSteps(failure), traceWithChosen(failure)]).toEqual([calls, trace]);
+});
