@@ -13,7 +13,7 @@ jobs:
     # Drills create network namespaces, mounts and loop devices.
     container: { image: "node:26-bookworm", options: --privileged --init }
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
       - run: git config --global --add safe.directory "$PWD"
       - run: bash .ci/run
 
@@ -23,7 +23,7 @@ jobs:
     timeout-minutes: 30
     container: { image: "node:26-trixie", options: --privileged --init }
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
       - run: apt-get update -q
       - run: apt-get install -q -y --no-install-recommends busybox-static default-jdk-headless gdb golang-go postgresql redis-server
       - run: npm ci
@@ -47,8 +47,8 @@ jobs:
     container: ${{ matrix.container }}
     timeout-minutes: 20
     steps:
-      - uses: actions/checkout@v5
-      - uses: actions/setup-node@v5
+      - uses: actions/checkout@v7
+      - uses: actions/setup-node@v7
         if: ${{ !matrix.container }}
         with: { node-version: 26 }
       - run: npm ci

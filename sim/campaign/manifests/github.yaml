@@ -24,8 +24,8 @@ jobs:
       INDEX: ${{ strategy.job-index }}
       TOTAL: ${{ strategy.job-total }}
     steps:
-      - uses: actions/checkout@v5
-      - uses: actions/setup-node@v5
+      - uses: actions/checkout@v7
+      - uses: actions/setup-node@v7
         with: { node-version: 26 }
       - run: npm ci
       - uses: actions/cache/restore@v5
@@ -38,7 +38,7 @@ jobs:
           --known campaign/known --accepted accepted-causes --out "campaign/results/$INDEX"
         # Below the limit of the job, so that the failures found so far are uploaded.
         timeout-minutes: 330
-      - uses: actions/upload-artifact@v6
+      - uses: actions/upload-artifact@v7
         if: always()
         with:
           name: shard-${{ strategy.job-index }}
@@ -50,8 +50,8 @@ jobs:
     if: always()
     runs-on: ubuntu-latest
     steps:
-      - uses: actions/checkout@v5
-      - uses: actions/setup-node@v5
+      - uses: actions/checkout@v7
+      - uses: actions/setup-node@v7
         with: { node-version: 26 }
       - run: npm ci
       - uses: actions/download-artifact@v7
@@ -67,7 +67,7 @@ jobs:
         with:
           path: campaign/known
           key: faultline-known-${{ github.run_id }}-${{ github.run_attempt }}
-      - uses: actions/upload-artifact@v6
+      - uses: actions/upload-artifact@v7
         if: always()
         with:
           name: report

@@ -20,7 +20,7 @@ jobs:
   images:
     runs-on: ubuntu-24.04
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
       - run: |
           cd "$TARGET"
           # A service may use the image that another one builds.
@@ -31,7 +31,7 @@ jobs:
           for image in $(docker compose config --images | sort -u); do
             docker save -o "images/$(echo "$image" | sed 's,[/:@],-,g').tar" "$image"
           done
-      - uses: actions/upload-artifact@v6
+      - uses: actions/upload-artifact@v7
         with:
           name: images
           path: ${{ env.TARGET }}/images
@@ -50,8 +50,8 @@ jobs:
       INDEX: ${{ strategy.job-index }}
       TOTAL: ${{ strategy.job-total }}
     steps:
-      - uses: actions/checkout@v5
-      - uses: actions/setup-node@v5
+      - uses: actions/checkout@v7
+      - uses: actions/setup-node@v7
         with: { node-version: 26 }
       - run: npm ci
       - uses: actions/download-artifact@v7
@@ -68,7 +68,7 @@ jobs:
           --known campaign/known --accepted accepted-causes --out "campaign/results/$INDEX"
         # Raise it with SEARCH_S. Keep it below the limit of the job, so that the results are uploaded.
         timeout-minutes: 25
-      - uses: actions/upload-artifact@v6
+      - uses: actions/upload-artifact@v7
         if: always()
         with:
           name: shard-${{ strategy.job-index }}
@@ -80,8 +80,8 @@ jobs:
     if: always()
     runs-on: ubuntu-24.04
     steps:
-      - uses: actions/checkout@v5
-      - uses: actions/setup-node@v5
+      - uses: actions/checkout@v7
+      - uses: actions/setup-node@v7
         with: { node-version: 26 }
       - run: npm ci
       - uses: actions/download-artifact@v7
@@ -97,7 +97,7 @@ jobs:
         with:
           path: campaign/known
           key: faultline-known-${{ github.run_id }}-${{ github.run_attempt }}
-      - uses: actions/upload-artifact@v6
+      - uses: actions/upload-artifact@v7
         if: always()
         with:
           name: report

@@ -20,8 +20,8 @@ jobs:
   compile:
     runs-on: ubuntu-latest
     steps:
-      - uses: actions/checkout@v5
-      - uses: actions/setup-node@v5
+      - uses: actions/checkout@v7
+      - uses: actions/setup-node@v7
         with: { node-version: 26 }
       # Also caches Go's modules and compiled packages.
       - uses: actions/setup-go@v6
@@ -29,7 +29,7 @@ jobs:
       - run: npm ci
       # Compiles the server and runs one seed. A violation (exit code 1) must not keep the shards from searching.
       - run: npm exec --no -- faultline sim --target "$TARGET" --seed 1 --no-shrink --drills 0 || test $? = 1
-      - uses: actions/upload-artifact@v6
+      - uses: actions/upload-artifact@v7
         with:
           name: builds
           path: faultline-builds
@@ -48,8 +48,8 @@ jobs:
       INDEX: ${{ strategy.job-index }}
       TOTAL: ${{ strategy.job-total }}
     steps:
-      - uses: actions/checkout@v5
-      - uses: actions/setup-node@v5
+      - uses: actions/checkout@v7
+      - uses: actions/setup-node@v7
         with: { node-version: 26 }
       - run: npm ci
       - uses: actions/download-artifact@v7
@@ -66,7 +66,7 @@ jobs:
           --known campaign/known --accepted accepted-causes --out "campaign/results/$INDEX"
         # Raise it with SEARCH_S. Keep it below the limit of the job, so that the results are uploaded.
         timeout-minutes: 25
-      - uses: actions/upload-artifact@v6
+      - uses: actions/upload-artifact@v7
         if: always()
         with:
           name: shard-${{ strategy.job-index }}
@@ -78,8 +78,8 @@ jobs:
     if: always()
     runs-on: ubuntu-latest
     steps:
-      - uses: actions/checkout@v5
-      - uses: actions/setup-node@v5
+      - uses: actions/checkout@v7
+      - uses: actions/setup-node@v7
         with: { node-version: 26 }
       - run: npm ci
       - uses: actions/download-artifact@v7
@@ -95,7 +95,7 @@ jobs:
         with:
           path: campaign/known
           key: faultline-known-${{ github.run_id }}-${{ github.run_attempt }}
-      - uses: actions/upload-artifact@v6
+      - uses: actions/upload-artifact@v7
         if: always()
         with:
           name: report
