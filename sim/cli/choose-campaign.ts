@@ -55,6 +55,8 @@ export interface CampaignFlags {
   readonly guest?: GuestKind;
   readonly searchS?: number;
   readonly searchRuns?: number;
+  /** The search gets a sufficient number of runs, which is known when the store file is loaded. */
+  readonly hasDefaultSearch?: true;
   readonly exhaustive?: true;
   readonly keepGoing?: boolean;
   readonly points?: true;
@@ -132,7 +134,8 @@ export const drillsDefault = 3;
 export const smallSeedsDefault = 10_000;
 
 /** @throws UsageError */
-export async function chooseCampaign(names: readonly string[], flags: CampaignFlags): Promise<Campaign> {
+export async function chooseCampaign(names: readonly string[], asked: CampaignFlags): Promise<Campaign> {
+  let flags = asked;
   checkCombination([...names, ...(flags.from ?? []).map((path) => `--from ${path}`)], flags);
   const files = await loadScenarioFiles(flags.from ?? [], names);
   const isOfGuest = isGuestTarget(flags);
@@ -153,6 +156,7 @@ export async function chooseCampaign(names: readonly string[], flags: CampaignFl
   const range = seedsOf(flags);
   const programs = await guestOfTarget(flags.target, flags.guest);
   const guest = programs && { ...programs, ...(flags.fileSystem && { fileSystem: flags.fileSystem }) };
+  if (flags.hasDefaultSearch) flags = { ...flags, searchRuns: sufficientRunsOf(guest) };
   const subject = guest && subjectOf(guest);
   const named = namedWith(subject?.searched);
   const scenarios = named.length > 0 ? named : (subject?.scenarios() ?? simulatedScenarios);
@@ -194,8 +198,15 @@ export async function chooseCampaign(names: readonly string[], flags: CampaignFl
 export function withDefaultSearch(names: readonly string[], flags: CampaignFlags): CampaignFlags {
   const { target = "", from, seed, seeds, searchRuns } = flags;
   const isChosen = names.length > 0 || (from ?? seed ?? seeds ?? searchRuns) !== undefined;
-  return isChosen || isOfFolder(flags) || !namesStore(target) ? flags : { ...flags, searchRuns: sufficientRuns };
+  return isChosen || isOfFolder(flags) || !namesStore(target) ? flags : { ...flags, hasDefaultSearch: true };
 }
+
+/** A rare bug of a user's core shows in fewer than one of a hundred runs. For the example, this many take a minute of CPU. */
+export const sufficientRunsOfCore = 800;
+
+/** The length of the default search of a store file. A shorter search is reported as short. */
+export const sufficientRunsOf = (guest: GuestTarget | undefined): number =>
+  guest?.kind === "store" && guest.store.isCore ? sufficientRunsOfCore : sufficientRuns;
 
 /** @param scenarios as the user typed them */
 function checkCombination(scenarios: readonly string[], flags: CampaignFlags): void {
@@ -255,10 +266,10 @@ export function shrinkLimitsOf(
 /** Whether the target is a folder of commands. */
 export const isOfFolder = ({ target }: CampaignFlags): boolean => target !== undefined && namesFolder(target);
 
-/** The search of a folder needs no limit, because it has a default length. */
+/** The search of a folder or a store file needs no limit, because it has a default length. */
 const searchBudgetOf = (flags: CampaignFlags) =>
   budgetOf({ seconds: flags.searchS, runs: flags.searchRuns }) ??
-  (isOfFolder(flags) ? { ms: Infinity, runs: Infinity } : undefined);
+  (isOfFolder(flags) || flags.hasDefaultSearch ? { ms: Infinity, runs: Infinity } : undefined);
 
 function chooseSeeds(selection: Selection, flags: CampaignFlags): Campaign["seeds"] {
   const { scope = scenarioScope } = flags;

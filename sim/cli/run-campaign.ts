@@ -35,7 +35,7 @@ import { storeTargetOf } from "../targets/store/store-target.ts";
 import { subjectOf } from "../targets/subject-of.ts";
 import type { GuestTarget } from "../world/target.ts";
 import { firstRuns, searchOf } from "./campaign-search.ts";
-import type { Campaign, ChosenSearch } from "./choose-campaign.ts";
+import { type Campaign, type ChosenSearch, sufficientRunsOf } from "./choose-campaign.ts";
 import { keepCutBatch } from "./cut-runs.ts";
 import { tryTarget } from "./simulated-trial.ts";
 import { SimulatedWorld } from "./simulated-world.ts";
@@ -297,11 +297,11 @@ const tellEnd = (reason: string): void => void process.stderr.write(`the search 
 function sufficientLimitOf(guest: GuestTarget | undefined): string[] {
   // Most runs on the core are of small scopes, so their number says little.
   if (guest === undefined) return ["--search-s", "600"];
-  return traitsOfTarget(guest).hasPoints ? ["--exhaustive"] : ["--search-runs", String(sufficientRuns)];
+  return traitsOfTarget(guest).hasPoints ? ["--exhaustive"] : ["--search-runs", String(sufficientRunsOf(guest))];
 }
 
 /** A search of only small scopes has no sufficient length, and a folder needs only its points. */
 function neededRunsOf({ guest, search }: Campaign): number {
   if (guest === undefined) return search?.scopes.every((name) => scopes[name].isSmall) ? 0 : sufficientRuns;
-  return traitsOfTarget(guest).hasPoints ? 0 : sufficientRuns;
+  return traitsOfTarget(guest).hasPoints ? 0 : sufficientRunsOf(guest);
 }

@@ -102,15 +102,15 @@ describe("faultline sim", () => {
   });
 
   test.for([
-    [[], { target: "./kv.ts" }, 150],
-    [[], { target: "redis", known: "known" }, 150],
-    [[], { target: "./kv.ts", searchRuns: 3 }, 3],
+    [[], { target: "./kv.ts" }, true],
+    [[], { target: "redis", known: "known" }, true],
+    [[], { target: "./kv.ts", searchRuns: 3 }, undefined],
     [[], { target: "./kv.ts", seed: 3 }, undefined],
     [["steady"], { target: "./kv.ts" }, undefined],
     [[], { target: "etcd@3.7.5" }, undefined],
     [[], {}, undefined],
-  ] as const)("the scenarios %j with %j get a search of %s runs", ([names, flags, runs]) => {
-    expect(withDefaultSearch(names, flags).searchRuns).toBe(runs);
+  ] as const)("the scenarios %j with %j get the default search: %s", ([names, flags, has]) => {
+    expect(withDefaultSearch(names, flags)).toEqual({ ...flags, hasDefaultSearch: has });
   });
 
   test("refuses unknown scenarios, invalid seeds, and --seed together with a range of --seeds", async () => {

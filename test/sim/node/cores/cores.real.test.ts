@@ -1,6 +1,7 @@
 /*
  * Store files with a core under `faultline sim`: what a core sees of its host, and what comes of its mistakes.
  */
+
 import { spawnSync } from "node:child_process";
 import { globSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -83,6 +84,7 @@ describe("the example", () => {
       expect.stringMatching(/fault +the request \{ key: .* arrives again \d+ ms later/),
     ]);
     expect(text).toContain('except: { "repeatedRequest"');
+    expect(text).toContain("a search of 800 runs");
     const shrunk = fileAt(folder, "*/shrunk.json");
     expect(JSON.parse(readFileSync(shrunk, "utf8")).faults).toMatchObject([{ fault: { fault: "repeatMessage" } }]);
     expect(readFileSync(fileAt(folder, "*/report.html"), "utf8")).toMatch(/n\d→n\d \{ type: .{1,6}accept/);
