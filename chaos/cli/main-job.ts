@@ -15,6 +15,7 @@ import { madeFaultsText } from "../../reports/explain/account-text.ts";
 import type { JudgedCampaign } from "../../reports/explain/campaign/campaign.ts";
 import { details, row } from "../../reports/explain/screen.ts";
 import { newCommand, runVerb } from "../../reports/host/command.ts";
+import { addHelp, type HelpText } from "../../reports/host/help.ts";
 import { amountText, countText, durationText } from "../../reports/host/html.ts";
 import { requireWritableDirectory } from "../../reports/host/output.ts";
 import { simulatedScenarios } from "../../scenarios/catalog/index.ts";
@@ -47,6 +48,8 @@ const seedsMax = 1_000_000;
 /** A cluster with its clients and proxies needs two cores. With fewer, its latencies would show the wait for a core. */
 const drillsAtOnce = (): number => Math.max(1, Math.floor(defaultJobs() / 2));
 
+const help: HelpText = { examples: ["faultline all", "faultline all --seeds 1000 --out reports/out/nightly"] };
+
 /** @param argv after the command @returns the exit code of the process */
 export function run(argv: readonly string[]): Promise<number> {
   const program = newCommand("faultline all")
@@ -54,12 +57,15 @@ export function run(argv: readonly string[]): Promise<number> {
       "Simulates every scenario, then runs three drills on real processes: a killed leader, a leader that is " +
         "partitioned, and a member that starts from an old copy of its disk. Writes one report.",
     )
+    .optionsGroup("Runs:")
     .addOption(flag("--seeds", "they are simulated, spread over the scenarios; the drills use the first"))
     .addOption(flag("--seed", "each scenario and each drill runs with it (default: 1)"))
-    .addOption(flag("--shrink-s", `the time applies to each failure signature (default: ${shrinkSDefault})`))
+    .optionsGroup("Output:")
+    .addOption(flag("--out").default(defaultOut))
+    .addOption(flag("--shrink-s", `the time applies to each failure signature (default: ${shrinkSDefault})`).hideHelp())
     .addOption(flag("--no-shrink"))
-    .addOption(flag("--verbose"))
-    .addOption(flag("--out").default(defaultOut));
+    .addOption(flag("--verbose"));
+  addHelp(program, argv, help);
   return runVerb(program, argv, mainJob);
 }
 

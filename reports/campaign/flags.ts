@@ -1,6 +1,7 @@
 /*
  * The flags that several commands have. Each is defined here once, so that it has the same meaning and takes the same
- * values in all of them. A command adds a note with its default, or with what the flag does there in particular.
+ * values in all of them. A command adds a note with its default, or with what the flag does there in particular. The
+ * short help shows a meaning up to its first semicolon.
  */
 import { existsSync } from "node:fs";
 import { Option } from "commander";
@@ -12,16 +13,16 @@ import { parseSeeds, type SeedRange } from "./seeds.ts";
 export { defaultOut } from "../host/paths.ts";
 
 /** Defines the terms that the options of `sim` and `drill` use. */
-export const termsHelp = `
-Terms:
-  A store file is a TypeScript file that says how to start and call your server; faultline init kv.ts writes one.
-  A plan lists the calls and faults of one run. Shrinking removes those that a failure does not need.
-  A failure signature is the text that groups similar failures. --verbose shows it after the label "cause".
-`;
+export const termsHelp = [
+  ["store file", "a TypeScript file that says how to start and call your server; faultline init kv.ts writes one"],
+  ["plan", "the calls and faults of one run"],
+  ["shrinking", "removes the calls and faults that a failure does not need"],
+  ["failure signature", "the text that groups similar failures; --verbose shows it"],
+] as const;
 
 /** The meaning of `--file-system`, without its default. */
 export const fileSystemHelp =
-  "what survives a power loss: what ext4 keeps, or only what POSIX promises, which reveals more missing syncs";
+  "what survives a power loss, ext4 or posix; posix keeps only what POSIX promises, which reveals more missing syncs";
 
 interface SharedFlag {
   /** The name of its value in the help. Absent: it takes none. */
@@ -41,20 +42,20 @@ const rows = {
   },
   "--seeds": {
     value: "count|range",
-    meaning: "use several seeds; give a range such as 100..199, or a number of seeds from --seed (or 1) on",
+    meaning: "use several seeds, such as 100 or 100..199; a count begins at --seed, or at 1",
     parse: rangeOf,
   },
   "--search-s": {
     value: "n",
-    meaning: `search for failures for n seconds, starting at --seed, or 0 for no search; the whole command, without compiling, takes at most ${marginText} longer`,
+    meaning: `search for failures for n seconds; it starts at --seed, and 0 turns it off; the whole command, without compiling, takes at most ${marginText} longer`,
     parse: wholeNumber({ min: 0, max: 1_000_000 }),
   },
   "--search-runs": {
     value: "n",
-    meaning: "search for failures in this many runs, starting at --seed; the runs are the same on every machine",
+    meaning: "search for failures in n runs; they start at --seed, and are the same on every machine",
     parse: wholeNumber({ min: 1, max: 1_000_000_000 }),
   },
-  "--keep-going": { meaning: "continue after a failure, and explain one run for each failure signature" },
+  "--keep-going": { meaning: "continue after a failure; one run of each failure signature is explained" },
   "--no-keep-going": { meaning: "end at the first failure that is not accepted" },
   "--from": {
     value: "file",
@@ -64,38 +65,42 @@ const rows = {
   "--jobs": { value: "n", meaning: "number of runs at the same time", parse: wholeNumber({ min: 1, max: 1_024 }) },
   "--shard": {
     value: "i/n",
-    meaning: "run only the seeds of shard i of n (default: from the variables of the CI runner)",
+    meaning:
+      "run shard i of n, for faultline merge; without this option, the variables of the CI runner choose the shard",
   },
-  "--known": { value: "dir", meaning: "directory of failures that must be repaired, each with its smallest plan" },
+  "--known": { value: "dir", meaning: "keep failures here until they are repaired; each has its smallest plan" },
   "--excuse": {
     value: "dir",
-    meaning: "directory of failure signatures that do not fail the command, each with its smallest plan",
+    meaning: "let the failures in this directory pass; each has its smallest plan",
   },
   "--accepted": {
     value: "dir",
     meaning:
-      "directory of failure signatures that do not fail the command; it is only read, so a new signature fails every attempt until you accept it",
+      "let the failures in this directory pass; it is only read, so a new failure signature fails every attempt until you accept it",
     conflicts: "excuse",
   },
   "--shrink-s": {
     value: "n",
-    meaning: "seconds for shrinking failed runs, or 0 to turn shrinking off",
+    meaning: "seconds for shrinking failed runs; 0 turns shrinking off",
     parse: wholeNumber({ min: 0, max: 86_400 }),
   },
   "--shrink-runs": {
     value: "n",
-    meaning: "shrink each failure in at most this many runs, which gives the same result on every machine",
+    meaning: "shrink each failure in at most n runs; the result is then the same on every machine",
     parse: wholeNumber({ min: 0, max: 1_000_000_000 }),
   },
-  "--no-shrink": { meaning: "explain failed runs without shrinking them", conflicts: ["shrinkS", "shrinkRuns"] },
+  "--no-shrink": {
+    meaning: "explain a failure without looking for a smaller run",
+    conflicts: ["shrinkS", "shrinkRuns"],
+  },
   "--build": {
     value: "which",
     meaning:
-      '"current" uses the store file and the Go code as they are now (default); "recorded" takes those of the original run from the cache',
+      'run the "current" or the "recorded" code; the first uses the store file and the Go code as they are now, and the second takes those of the original run from the cache (default: current)',
     conflicts: "target",
     parse: buildOf,
   },
-  "--verify": { meaning: "test determinism: run each plan twice, and fail at the first event that differs" },
+  "--verify": { meaning: "test determinism by making each run twice; the first event that differs is a failure" },
   "--without-invariants": {
     meaning: "check only what clients observe and whether members crash, not the members' internal state",
   },
@@ -106,7 +111,9 @@ const rows = {
     parse: repeated,
   },
   "--out": { value: "dir", meaning: "directory for reports" },
-  "--verbose": { meaning: "also print the full account: each check, call, fault, signature and gap" },
+  "--verbose": {
+    meaning: "also print each check, call and fault; this includes failure signatures, and all that is untested",
+  },
   "--json": { meaning: "print JSON to standard output" },
 } satisfies { readonly [flag: string]: SharedFlag };
 
@@ -147,51 +154,64 @@ function rangeOf(text: string): SeedRange {
 
 /** The forms of `--target`. A text has the first form whose pattern it matches. */
 const targetForms = [
-  { name: "faultline", pattern: /^faultline$/, help: "faultline" },
+  { name: "faultline", pattern: /^faultline$/, help: [["faultline", "Faultline's own etcd-compatible store"]] },
   {
     name: "member",
     pattern: /^faultline-native$/,
-    help: "faultline-native (Faultline's whole member, not only its core)",
+    help: [["faultline-native", "the whole member of that store, not only its core"]],
     elsewhere: "On real processes, that member is --target faultline",
   },
   {
     name: "binary",
     pattern: /^etcd$/,
-    help: "etcd (the binary in FAULTLINE_ETCD, else the first one in PATH)",
+    help: [["etcd", "the etcd in FAULTLINE_ETCD, or else the first one in PATH"]],
     elsewhere: "An installed etcd runs in faultline sim and drill",
   },
   {
     name: "build",
     pattern: /^etcd@/,
-    help: "etcd@RELEASE (a stock etcd such as etcd@3.7.5, etcd@3.5.17,3.6.0 or etcd@PATH of a checkout)",
+    help: [
+      [
+        "etcd@RELEASE",
+        "a stock etcd, such as etcd@3.7.5; etcd@3.5.17,3.6.0 names two releases, and etcd@PATH a checkout",
+      ],
+    ],
     elsewhere: "Only the program faultline compiles etcd, as in faultline etcd --members 3",
   },
   {
     name: "command",
     pattern: /^command:/,
-    help: "command:TEMPLATE (another server)",
+    help: [["command:TEMPLATE", "another server, with the command that starts it"]],
     elsewhere: "Only faultline drill starts other servers",
   },
   {
     name: "nodes",
     pattern: /^nodes:/,
-    help: "nodes:FILE (your own nodes)",
+    help: [["nodes:FILE", "your own nodes; faultline init --nodes writes such a file"]],
     elsewhere: "Only faultline drill works on your own nodes",
   },
   {
     name: "store",
     pattern:
       /^(?:nats(?:@[^:]*)?|zookeeper|consul|redis|redis-sentinel|postgres|(?:(?!:\w+=).)+?\.[cm]?[jt]s)(?::\D.*)?$/,
-    help: "zookeeper, consul, redis, redis-sentinel, postgres, nats@RELEASE, FILE.ts (the server of a store file)",
+    help: [
+      ["NAME", "zookeeper, consul, redis, redis-sentinel, postgres or nats@RELEASE"],
+      ["FILE.ts", "your server (faultline init kv.ts writes such a store file)"],
+    ],
     elsewhere: "Only faultline sim and drill test other stores",
   },
   {
     name: "folder",
     pattern: { test: (text: string) => /^[^:]*\/|\.ya?ml$/.test(text) || existsSync(text.replace(/:\D.*/s, "")) },
-    help: "./FOLDER (your own test commands, with an optional Procfile or, in the simulator, a compose file)",
+    help: [
+      [
+        "./FOLDER",
+        "your test commands, and the services that they use; a Procfile starts those, or in the simulator also a compose file",
+      ],
+    ],
     elsewhere: "Only faultline sim and drill run a folder of test commands",
   },
-  { name: "endpoints", pattern: /^/, help: "host:port,host:port (a running cluster)" },
+  { name: "endpoints", pattern: /^/, help: [["HOST:PORT,…", "a running cluster"]] },
 ] as const;
 
 type TargetForm = (typeof targetForms)[number]["name"];
@@ -216,11 +236,17 @@ export const drilledTargets: readonly TargetForm[] = [
   "endpoints",
 ];
 
+/** The forms of `--target` with their meanings, for a section of the help. */
+export const targetsHelp = (accepted: readonly TargetForm[]): (readonly [string, string])[] =>
+  targetForms.filter(({ name }) => accepted.includes(name)).flatMap<readonly [string, string]>(({ help }) => help);
+
 /** `--target`. It refuses the other forms, and names the command that takes them. */
 export function targetFlag(accepted: readonly TargetForm[], note?: string): Option {
-  const helps = targetForms.filter(({ name }) => accepted.includes(name)).map(({ help }) => help);
-  const forms = `${helps.slice(0, -1).join(", ")} or ${helps.at(-1)}`;
-  return new Option("--target <target>", withNote(`the server to run: ${forms}`, note)).argParser((text) => {
+  const terms = targetsHelp(accepted).map(([term, meaning]) =>
+    term === "NAME" ? meaning.replace(" or ", ", ") : term,
+  );
+  const forms = `${terms.slice(0, -1).join(", ")} or ${terms.at(-1)}`;
+  return new Option("--target <target>", withNote(`the target to run; give ${forms}`, note)).argParser((text) => {
     const form = formOf(text);
     if (form === undefined || accepted.includes(form.name)) return text;
     const elsewhere = "elsewhere" in form ? `. ${form.elsewhere}` : "";

@@ -26,6 +26,7 @@ import { checkHistory, type HistoryVerdict, otherFormatsSteps } from "../files/h
 import { formatOf, type History, readHistory, workloadOf } from "../files/history/read-history.ts";
 import { newCommand, runVerb, wholeNumber } from "../host/command.ts";
 import { afterVerdict, UsageError } from "../host/exit-code.ts";
+import { addHelp, type HelpText } from "../host/help.ts";
 import { amountText, durationText } from "../host/html.ts";
 import { replaceTextFile, requireOutputFile } from "../host/output.ts";
 
@@ -35,21 +36,28 @@ import { replaceTextFile, requireOutputFile } from "../host/output.ts";
  */
 const stepsPerSecond = 1_000_000;
 
-const examples = `
-A history that Faultline wrote is checked as its run was: with the checks and bounds of the plan.json beside it, or with
-all checks if there is none. Checks that need more than the history, such as the one for crashes, are not repeated;
-their results are in the run's verdict.json.
-
-Exit codes: 0 all checks hold, 1 violated or unknown, 2 wrong usage.
-
-Examples:
-  faultline check reports/out/leader-killed-17
-  faultline check store/latest/history.edn --json
-  faultline check list-append.edn --level snapshot-isolation --report page.html
-  faultline check calls.jsonl --model queue.ts
-  faultline check results/TestRobustnessExploratory/1715157774
-  ssh control cat history.json.gz | faultline check -
-`;
+const help: HelpText = {
+  examples: [
+    "faultline check reports/out/leader-killed-17",
+    "faultline check store/latest/history.edn --json",
+    "faultline check list-append.edn --level snapshot-isolation --report page.html",
+    "faultline check calls.jsonl --model queue.ts",
+  ],
+  details: {
+    "Histories of Faultline": [
+      "Such a history gets the checks and bounds of the plan.json beside it, or all checks if there is none. Checks that need more than the history, such as the one for crashes, are not repeated. Their results are in the run's verdict.json.",
+    ],
+    "Exit codes": [
+      ["0", "all checks hold"],
+      ["1", "a check is violated or undecided"],
+      ["2", "wrong usage"],
+    ],
+  },
+  moreExamples: [
+    "faultline check results/TestRobustnessExploratory/1715157774",
+    "ssh control cat history.json.gz | faultline check -",
+  ],
+};
 
 interface Options {
   readonly format?: string;
@@ -67,38 +75,43 @@ interface Options {
 /** @param argv after the command @returns the exit code of the process */
 export function runCheck(argv: readonly string[]): Promise<number> {
   const program = newCommand("faultline check")
-    .description("Checks a history file: does one order of the operations explain every answer?")
+    .description(
+      "Checks whether one order of the operations in a history explains every answer. Exits with 1 when a check is violated or undecided.",
+    )
     .argument(
       "[HISTORY]",
-      "history file, or directory of a run or of an etcd robustness report; - is standard input",
+      "a history file, the directory of a run or of an etcd robustness report, or - for standard input",
       "-",
     )
+    .optionsGroup("Checking:")
     .option("--format <FORMAT>", `${formatNames.join(", ")} (default: recognized by the beginning of the file)`)
-    .option(
-      "--workload <WORKLOAD>",
-      `the workload of a Jepsen history: ${workloadNames.join(", ")} (default: recognized by its values)`,
-    )
-    .option(
-      "--initial-value <EDN>",
-      "the initial value of every register or counter of a Jepsen history, or the total of its bank, for example 0",
-    )
-    .addOption(
-      new Option(
-        "--level <LEVEL>",
-        "the isolation of a Jepsen history's transactions (default: strict-serializable)",
-      ).choices(levelNames),
-    )
     .option("--model <FILE>", "check the calls against your own model: a store file, or a module that exports a model")
-    .option("--allow-negative-balances", "the bank of a Jepsen history may overdraw its accounts")
     .option(
       "--budget-s <SECONDS>",
       `give up an undecided check after about this many seconds; a second counts as ${stepsPerSecond} steps, so the verdict is the same on every machine (default: ${runBudget.steps / stepsPerSecond} for Faultline's histories, ${otherFormatsSteps / stepsPerSecond} for other formats)`,
       wholeNumber({ min: 1, max: 1_000_000 }),
     )
+    .optionsGroup("Histories of Jepsen:")
+    .option(
+      "--workload <WORKLOAD>",
+      `the kind of its calls, such as register or bank; give one of ${workloadNames.join(", ")} (default: recognized by their values)`,
+    )
+    .addOption(
+      new Option(
+        "--level <LEVEL>",
+        "the isolation of its transactions, such as snapshot-isolation (default: strict-serializable)",
+      ).choices(levelNames),
+    )
+    .option(
+      "--initial-value <EDN>",
+      "the initial value of every register or counter, or the total of the bank, such as 0",
+    )
+    .addOption(new Option("--allow-negative-balances", "the bank may overdraw its accounts").hideHelp())
+    .optionsGroup("Output:")
     .option("--report <FILE>", "also write a page with the picture and the timeline of the history")
     .addOption(flag("--verbose"))
-    .addOption(flag("--json"))
-    .addHelpText("after", examples);
+    .addOption(flag("--json"));
+  addHelp(program, argv, help);
   return runVerb(program, argv, (path: string, options: Options) => check(path, options, argv));
 }
 

@@ -21,6 +21,7 @@ import { KnownCauses } from "../files/known-causes.ts";
 import { lineOfFailure, openKnownFailures } from "../files/known-failures.ts";
 import { newCommand, runVerb } from "../host/command.ts";
 import { afterVerdict, UsageError } from "../host/exit-code.ts";
+import { addHelp, type HelpText } from "../host/help.ts";
 import { requireWritableDirectory } from "../host/output.ts";
 
 interface Flags {
@@ -32,13 +33,17 @@ interface Flags {
   readonly json?: true;
 }
 
-const help = `
-Exit codes: 0 all runs hold, 1 a run failed, 2 wrong usage, or no run failed but shards are missing,
-3 the runs of a search on real processes are undecided.
-
-Example:
-  faultline merge reports/out --known known-failures --out reports/out/nightly
-`;
+const help: HelpText = {
+  sections: {
+    "Exit codes": [
+      ["0", "all runs hold"],
+      ["1", "a run has failed"],
+      ["2", "wrong usage, or no run has failed but shards are missing"],
+      ["3", "the runs of a search on real processes are undecided"],
+    ],
+  },
+  examples: ["faultline merge reports/out --known known-failures --out reports/out/nightly"],
+};
 
 /** @param argv after the command @returns the exit code of the process */
 export function runMerge(argv: readonly string[]): Promise<number> {
@@ -48,13 +53,15 @@ export function runMerge(argv: readonly string[]): Promise<number> {
       "<PATH...>",
       "result files of faultline sim --shard or faultline drill --shard, or directories that contain them",
     )
+    .optionsGroup("The directories that the shards used:")
+    .addOption(flag("--known"))
+    .addOption(flag("--excuse").conflicts("known").hideHelp())
+    .addOption(flag("--accepted"))
+    .optionsGroup("Output:")
     .addOption(flag("--out", "it gets overview.html and junit.xml").default("reports/out/merged"))
-    .addOption(flag("--known", "give the directory that the shards used"))
-    .addOption(flag("--excuse", "give the directory that the shards used").conflicts("known"))
-    .addOption(flag("--accepted", "give the directory that the shards used"))
     .addOption(flag("--verbose"))
-    .addOption(flag("--json"))
-    .addHelpText("after", help);
+    .addOption(flag("--json"));
+  addHelp(program, argv, help);
   return runVerb(program, argv, merge);
 }
 

@@ -10,18 +10,21 @@ import { row, shown } from "../explain/screen.ts";
 import { exitCodeOfVerdict } from "../explain/verdict.ts";
 import { rewriteReport } from "../files/rewrite-report.ts";
 import { newCommand, runVerb } from "../host/command.ts";
+import { addHelp, type HelpText } from "../host/help.ts";
 import { simulatorScript } from "../page/scripts.ts";
+
+const help: HelpText = { examples: ["faultline report reports/out/leader-killed-7-etcd"] };
 
 /** @param argv after the command @returns the exit code of the process */
 export function runReport(argv: readonly string[]): Promise<number> {
   const program = newCommand("faultline report")
-    .description("Writes report.html and junit.xml of a run again, from its plan, history and verdict.")
+    .description(
+      "Writes report.html and junit.xml of a run again, from its plan, history and verdict. If files are missing or cut off, the page says so, and a run that had passed is unknown.",
+    )
     .argument("<RUN>", "directory of the run")
-    .addOption(flag("--verbose"))
-    .addHelpText(
-      "after",
-      "\nIf files are missing or cut off, the page says so, and a run that had passed is unknown.\n\nExample:\n  faultline report reports/out/leader-killed-7-etcd\n",
-    );
+    .optionsGroup("Output:")
+    .addOption(flag("--verbose"));
+  addHelp(program, argv, help);
   return runVerb(program, argv, (path: string, { verbose }: { readonly verbose?: true }) => {
     const { run, missing } = rewriteReport(path, simulatorScript());
     const notes = [

@@ -6,26 +6,13 @@
 import { Command, InvalidArgumentError } from "commander";
 import { valuesInWords } from "../../scenarios/secrets/command-values.ts";
 import { exitCodeOf } from "./exit-code.ts";
+import { asksFullHelp } from "./help.ts";
 import { beginSecrets, hideSecretsAmong, targetWithoutSecrets } from "./secrets.ts";
 import { eraseLine } from "./terminal.ts";
 
 /** A command that throws after its help or an error, instead of ending the process. */
 export function newCommand(name: string): Command {
   return new Command(name).exitOverride().showHelpAfterError("(--help shows the options)").allowExcessArguments(false);
-}
-
-/** Returns true for `--help-all`, and for `--help all`. */
-export function asksFullHelp(argv: readonly string[]): boolean {
-  const own = argv.includes("--") ? argv.slice(0, argv.indexOf("--")) : argv;
-  return own.some((word, at) => word === "--help-all" || (word === "--help" && own[at + 1] === "all"));
-}
-
-/** The full help also shows the options that `hideHelp` marks as rare. Those without a description are internal. */
-function prepareHelp(program: Command, isFull: boolean): void {
-  const rare = program.options.filter(({ hidden, description }) => hidden && description !== "");
-  for (const option of rare) option.hideHelp(!isFull);
-  if (isFull) program.help();
-  if (rare.length > 0) program.helpOption("-h, --help", "show this help; --help-all adds the rare options");
 }
 
 /**
@@ -42,7 +29,7 @@ export async function runVerb(
   try {
     beginSecrets();
     hideSecretsAmong(valuesInWords(argv));
-    prepareHelp(program, asksFullHelp(argv));
+    if (asksFullHelp(argv)) program.help();
     program.parse([...argv], { from: "user" });
     // With `--search-s 0`, a template can turn its search off. Each command sees that as an absent flag.
     const { searchS, target, ...others } = program.opts();

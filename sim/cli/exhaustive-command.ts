@@ -6,7 +6,6 @@
 import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { tableLines } from "../../core/text.ts";
 import { fileNameOf } from "../../reports/files/run-directory.ts";
 import { withAbortSignal } from "../../reports/host/abort-signal.ts";
 import { Progress } from "../../reports/host/command.ts";
@@ -81,10 +80,7 @@ export async function exhaust(names: readonly string[], flags: ExhaustiveFlags):
 }
 
 /** The small scenarios as lines for `--help`. */
-export const smallScenarioHelp = (): string =>
-  tableLines(smallScenarios.map(({ name, why }) => [name, why]))
-    .map((line) => `  ${line}\n`)
-    .join("");
+export const smallScenariosHelp = smallScenarios.map(({ name, why }) => [name, why] as const);
 
 function chosenBy(names: readonly string[]): readonly SmallScenario[] {
   if (names.length === 0) return smallScenarios;

@@ -8,6 +8,7 @@ import { flag } from "../../reports/campaign/flags.ts";
 import { plantedModule } from "../../reports/host/checkout.ts";
 import { newCommand, runVerb } from "../../reports/host/command.ts";
 import { exitCodes, UsageError } from "../../reports/host/exit-code.ts";
+import { addHelp, type HelpText } from "../../reports/host/help.ts";
 import { scenarios } from "../../scenarios/catalog/index.ts";
 import { smallScenarios } from "../../scenarios/catalog/small/index.ts";
 import { searchScenarios } from "../../scenarios/catalog/topics/index.ts";
@@ -173,26 +174,42 @@ function rowsOf(
   }));
 }
 
-const help = `
-The brackets of a fault say where you can write its name: scenario (faults()), program (simulate, faultPlan()
-and faultline run), store and folder (except), and nodes (allow). --verbose lists the single faults of plans, with
-the servers on which the simulator and drills make them: faultline (its own member), etcd (a stock etcd), and
-stores (the servers of store files). Some faults are only for folders, services, cores, or nodes with inProcess.
-The brackets of a check say where it applies: "simulator" is the simulation of Faultline's core, "server simulator"
-is that of a stock etcd or a store, and "programs" are the clients that simulate() and faultline run test.
-
-Example:
-  faultline list scenarios
-`;
+const help: HelpText = {
+  sections: {
+    "The brackets of a fault say where you can write its name": [
+      ["scenario", "in faults()"],
+      ["program", "in simulate(), faultPlan() and faultline run"],
+      ["store, folder", "in except"],
+      ["nodes", "in allow"],
+    ],
+    "With --verbose, each single fault names the servers that can get it": [
+      ["faultline", "Faultline's own member"],
+      ["etcd", "a stock etcd"],
+      ["stores", "the servers of store files"],
+      "Some faults are only for folders, services, cores, or nodes with inProcess.",
+    ],
+    "The brackets of a check say where it applies": [
+      ["simulator", "the simulation of Faultline's core"],
+      ["server simulator", "the simulation of a stock etcd or a store"],
+      ["programs", "the clients that simulate() and faultline run test"],
+    ],
+  },
+  examples: ["faultline list scenarios", "faultline list faults --verbose"],
+};
 
 /** @param argv after the command @returns the exit code of the process */
 export function run(argv: readonly string[]): Promise<number> {
   const program = newCommand("faultline list")
     .description("Lists scenarios, faults, checks or planted bugs.")
     .argument("[KIND]", `${Object.keys(kinds).join(", ")} (default: all)`)
-    .addOption(flag("--json", "one object on each line"))
-    .addOption(flag("--verbose", "list the single faults of plans, and the situations of programs"))
-    .addHelpText("after", help);
+    .optionsGroup("Output:")
+    .addOption(
+      Object.assign(flag("--verbose"), {
+        description: "also list the single faults of plans, and the situations of programs",
+      }),
+    )
+    .addOption(flag("--json", "one object on each line"));
+  addHelp(program, argv, help);
   return runVerb(
     program,
     argv,

@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { Option } from "commander";
 import { isEmpty, noBudget } from "../../reports/campaign/budget.ts";
 import { linesOfFound } from "../../reports/campaign/ending.ts";
-import { defaultOut, flag, simulatedTargets, targetFlag } from "../../reports/campaign/flags.ts";
+import { defaultOut, flag, simulatedTargets, targetFlag, targetsHelp } from "../../reports/campaign/flags.ts";
 import { isFailure } from "../../reports/campaign/run-list.ts";
 import { linesOfRun } from "../../reports/explain/run-text.ts";
 import { row, shown } from "../../reports/explain/screen.ts";
@@ -21,6 +21,7 @@ import { withAbortSignal } from "../../reports/host/abort-signal.ts";
 import { newCommand, Progress, runVerb, wholeNumber } from "../../reports/host/command.ts";
 import { faultlineLine } from "../../reports/host/command-line.ts";
 import { afterVerdict, exitCodes, UsageError } from "../../reports/host/exit-code.ts";
+import { addHelp, type HelpText } from "../../reports/host/help.ts";
 import { isWithin, replaceTextFile } from "../../reports/host/output.ts";
 import { passes, verdictForCommand } from "../../scenarios/check/expected-violation.ts";
 import { type AnyPlan, isGuestPlan } from "../../scenarios/plan/any-plan.ts";
@@ -69,49 +70,69 @@ interface Flags extends InspectionFlags {
   readonly seed?: number;
 }
 
+const help: HelpText = {
+  examples: [
+    "faultline replay reports/out/RUN",
+    "faultline replay reports/out/RUN/shrunk.json --trace",
+    "faultline replay reports/out/RUN --until-ms 1500 --files stopped",
+  ],
+  details: { Targets: targetsHelp(simulatedTargets) },
+};
+
 export function run(argv: readonly string[]): Promise<number> {
   const program = newCommand("faultline replay")
     .description(
-      "Runs a plan again. If it shows no failure and differs from its recorded run, further schedules of it follow. Exits with 1 when a check is violated or, with --verify, when two runs differ. With --until-ms, exit code 0 does not mean that the run holds.",
+      "Runs a plan again. If the run shows no failure and differs from the recorded one, Faultline tries further schedules of the plan. Exits with 1 when a check is violated or, with --verify, when two runs differ. With --until-ms, exit code 0 does not mean that the run holds.",
     )
     .argument("<path>", "a plan file, or the directory of a run")
+    .optionsGroup("What to run:")
+    .addOption(targetFlag(simulatedTargets, "(default: that of the plan)"))
+    .addOption(flag("--build"))
     .addOption(flag("--verify"))
+    .addOption(flag("--without-invariants").hideHelp())
+    .addOption(Object.assign(flag("--seed"), { description: "" }).hideHelp())
+    .optionsGroup("Look inside:")
+    .option("--trace", "print every event before the verdict")
     .option(
       "--until-ms <n>",
       "stop at this simulated time, and print the last events and the state of each node",
       wholeNumber({ min: 0, max: 2 ** 40 }),
     )
     .option(
-      "--goroutines <node>",
-      "with --until-ms: also print the goroutine stacks of this node, if it runs as WebAssembly",
+      "--files <dir>",
+      "write the files of each node at --until-ms to this new directory; for a folder of test commands, the default is the moment after the last fault",
     )
     .option(
       "--debug [node]",
-      "with a core or inProcess: wait for a JavaScript debugger; with a native node and --until-ms: write its core files, for gdb or Delve",
+      "wait for a JavaScript debugger, or write the core files of a native node; the first needs a core or inProcess, and the second --until-ms and then gdb or Delve",
     )
-    .option(
-      "--attach",
-      "with --debug: keep the node's processes stopped until Ctrl-C, so that a debugger can attach to them",
-    )
-    .option(
-      "--files <dir>",
-      "write the files of each node to this new directory, as they are at --until-ms; for a folder of test commands, the default is the moment after the last fault",
-    )
-    .addOption(flag("--build"))
-    .addOption(targetFlag(simulatedTargets, "(default: that of the plan)"))
-    .option("--trace", "print every event before the verdict")
-    .addOption(flag("--without-invariants").hideHelp())
     .addOption(
-      flag("--shrink-s", `(default: 0, or ${shrinkSDefault} for a plan that tests only one part of Faultline's core)`),
+      new Option(
+        "--attach",
+        "with --debug: keep the node's processes stopped until Ctrl-C, so that a debugger can attach to them",
+      ).hideHelp(),
     )
-    .addOption(flag("--shrink-runs"))
-    .addOption(flag("--no-shrink"))
+    .addOption(
+      new Option(
+        "--goroutines <node>",
+        "with --until-ms: also print the goroutine stacks of this node, if it runs as WebAssembly",
+      ).hideHelp(),
+    )
+    .optionsGroup("Output:")
     .addOption(flag("--out", "it gets the run if it fails").default(defaultOut))
+    .addOption(
+      flag(
+        "--shrink-s",
+        `(default: 0, or ${shrinkSDefault} for a plan that tests only one part of Faultline's core)`,
+      ).hideHelp(),
+    )
+    .addOption(flag("--shrink-runs").hideHelp())
+    .addOption(flag("--no-shrink").hideHelp())
     .addOption(flag("--verbose"))
     .addOption(flag("--json"))
-    .addOption(Object.assign(flag("--seed"), { description: "" }).hideHelp())
     .addOption(new Option("--repeat-as <command>").hideHelp())
     .addOption(new Option("--result-file <file>").hideHelp());
+  addHelp(program, argv, help);
   return runVerb(program, argv, replay);
 }
 

@@ -8,7 +8,7 @@ import { dirname, join } from "node:path";
 import { counted } from "../../core/text.ts";
 import { budgetOf } from "../../reports/campaign/budget.ts";
 import { linesOfFound } from "../../reports/campaign/ending.ts";
-import { flag, simulatedTargets, targetFlag } from "../../reports/campaign/flags.ts";
+import { flag, simulatedTargets, targetFlag, targetsHelp } from "../../reports/campaign/flags.ts";
 import { linesOfRun, otherMachineText } from "../../reports/explain/run-text.ts";
 import { shown } from "../../reports/explain/screen.ts";
 import { readPlanFile } from "../../reports/files/plan-file.ts";
@@ -23,6 +23,7 @@ import {
 import { withAbortSignal } from "../../reports/host/abort-signal.ts";
 import { newCommand, Progress, runVerb } from "../../reports/host/command.ts";
 import { exitCodes, UsageError } from "../../reports/host/exit-code.ts";
+import { addHelp, type HelpText } from "../../reports/host/help.ts";
 import { replaceTextFile, requireOutputFile } from "../../reports/host/output.ts";
 import { simulatorScript } from "../../reports/page/scripts.ts";
 import { firstRuleOf } from "../../scenarios/check/verdict.ts";
@@ -49,19 +50,28 @@ interface Flags {
 
 const secondsDefault = 60;
 
+const help: HelpText = {
+  examples: ["faultline shrink reports/out/RUN", "faultline shrink reports/out/RUN --shrink-s 600"],
+  details: { Targets: targetsHelp(simulatedTargets) },
+};
+
 export function run(argv: readonly string[]): Promise<number> {
   const program = newCommand("faultline shrink")
     .description(
       "Looks for the smallest plan that still fails in the same way, and writes it to shrunk.json next to the given plan. In the directory of a run that still repeats exactly, it continues from shrunk.json. An old shrunk.json is kept as shrunk-before.json. Ctrl-C keeps the smallest plan so far.",
     )
     .argument("<path>", "the directory of a failed run, or a plan file")
+    .optionsGroup("Limits:")
     .addOption(flag("--shrink-s", `(default: ${secondsDefault})`))
     .addOption(flag("--shrink-runs", shrinkRunsNote))
-    .addOption(flag("--build"))
+    .optionsGroup("What to run:")
     .addOption(targetFlag(simulatedTargets, "(default: that of the plan)"))
+    .addOption(flag("--build"))
     .addOption(flag("--without-invariants").hideHelp())
+    .optionsGroup("Output:")
     .addOption(flag("--verbose"))
     .addOption(flag("--json"));
+  addHelp(program, argv, help);
   return runVerb(program, argv, shrink);
 }
 

@@ -9,10 +9,12 @@ import {
   flag,
   simulatedTargets,
   targetFlag,
+  targetsHelp,
   termsHelp,
 } from "../../reports/campaign/flags.ts";
-import { asksFullHelp, newCommand, runVerb, wholeNumber } from "../../reports/host/command.ts";
+import { newCommand, runVerb, wholeNumber } from "../../reports/host/command.ts";
 import { UsageError } from "../../reports/host/exit-code.ts";
+import { addHelp, type HelpText } from "../../reports/host/help.ts";
 import { requireWritableDirectory } from "../../reports/host/output.ts";
 import { refuseOwnCommand } from "../../reports/load/built-in.ts";
 import { fileSystemKinds } from "../../scenarios/plan/hazards.ts";
@@ -27,11 +29,11 @@ import {
   isOfFolder,
   knownShrinkSDefault,
   smallSeedsDefault,
+  sufficientRunsOfCore,
   withDefaultSearch,
 } from "./choose-campaign.ts";
-import { exhaust, smallScenarioHelp, statesMaxDefault } from "./exhaustive-command.ts";
+import { exhaust, smallScenariosHelp, statesMaxDefault } from "./exhaustive-command.ts";
 import { simulate } from "./run-campaign.ts";
-import { shortSimHelp, simExamples } from "./sim-help.ts";
 import { shrinkRunsNote, shrinkSDefault } from "./write-run-command.ts";
 
 interface Flags extends CampaignFlags {
@@ -40,16 +42,60 @@ interface Flags extends CampaignFlags {
   readonly budgetS?: number;
 }
 
+const help: HelpText = {
+  sections: { Targets: targetsHelp(simulatedTargets) },
+  examples: [
+    "faultline sim leader-killed --seed 17",
+    "faultline sim --target ./test --no-keep-going",
+    "faultline sim --target ./kv.ts --search-runs 100",
+    "faultline sim --target etcd@3.7.5 --search-s 600",
+  ],
+  details: {
+    "Small scenarios for --exhaustive": [
+      ...smallScenariosHelp,
+      "An exploration that reaches a limit from the command line passes. One that reaches the default limit of states fails.",
+    ],
+    Terms: termsHelp,
+  },
+  moreExamples: [
+    "faultline sim --target ./kv.ts --from ./my-scenario.ts --seeds 200",
+    "faultline sim --exhaustive new-leader-reads",
+  ],
+};
+
 export function run(argv: readonly string[]): Promise<number> {
   const program = newCommand("faultline sim")
     .description(
-      "Tests a folder of commands, your server, a stock etcd or Faultline's own core in the deterministic simulator, where a seed repeats " +
-        "exactly. --target chooses the server. Exits with 1 when a check is violated.\n" +
-        "With a range of seeds and several scenarios, the seeds take the scenarios in turn.",
+      "Tests a target under faults in the deterministic simulator, where a seed repeats exactly. Exits with 1 when a check is violated.",
     )
     .argument(
       "[scenario...]",
-      "scenarios to run, as listed by `faultline list scenarios` (default: all, or a search for a store file)",
+      "scenarios to run, from faultline list scenarios; without names, all of them run, or a store file gets a search",
+    )
+    .optionsGroup("What to run:")
+    .addOption(targetFlag(simulatedTargets, "(default: faultline)"))
+    .addOption(flag("--from"))
+    .addOption(
+      new Option(
+        "--exhaustive",
+        "with a folder: try each fault at each point; without --target: explore all interleavings of small scenarios of Faultline's core",
+      ),
+    )
+    .addOption(
+      new Option(
+        "--guest <kind>",
+        "run the nodes of a store file only as WebAssembly, in this process, or as native Linux programs (default: wasm for Go packages, process for a file with inProcess, and native if the nodes cannot run that way); native also turns --target faultline into faultline-native",
+      )
+        .choices(guestKinds)
+        .hideHelp(),
+    )
+    .addOption(
+      new Option(
+        "--file-system <kind>",
+        `${fileSystemHelp}; not for Faultline's core (default: ext4, or posix for faultline-native)`,
+      )
+        .choices(fileSystemKinds)
+        .hideHelp(),
     )
     .addOption(
       new Option(
@@ -59,6 +105,7 @@ export function run(argv: readonly string[]): Promise<number> {
         .choices(scopeNames)
         .hideHelp(),
     )
+    .optionsGroup("Runs:")
     .addOption(
       flag(
         "--search-s",
@@ -66,70 +113,30 @@ export function run(argv: readonly string[]): Promise<number> {
       ),
     )
     .addOption(
-      flag("--search-runs", `(default for a store file without a scenario, a seed or --search-s: ${sufficientRuns})`),
-    )
-    .addOption(flag("--keep-going", "(default in the search of a store or etcd)"))
-    .addOption(flag("--no-keep-going", "(default in the search of Faultline's core)"))
-    .addOption(targetFlag(simulatedTargets, "(default: faultline)"))
-    .addOption(new Option("--points", "list all coverage points, with the number of runs that reached each").hideHelp())
-    .addOption(flag("--from"))
-    .addOption(flag("--seed", "every chosen scenario runs with it (default: 1)"))
-    .addOption(flag("--seeds", "with a folder, each seed repeats the search"))
-    .addOption(flag("--jobs", "(default: one for each core, within a container's limits)"))
-    .addOption(flag("--shard"))
-    .option(
-      "--blob <file>",
-      "write the shard's results here, for faultline merge (default: shard-i-of-n.json in --out)",
-    )
-    .addOption(flag("--known", "these plans run first, and new failures are added"))
-    .addOption(flag("--excuse", "a new signature fails the command once, and is added").conflicts("known"))
-    .addOption(flag("--accepted"))
-    .addOption(
       flag(
-        "--shrink-s",
-        `the time applies to each failure signature (default: ${shrinkSDefault}), and with --known to all together (default: ${knownShrinkSDefault})`,
+        "--search-runs",
+        `a scenario, a seed or --search-s replaces the default (default: ${sufficientRuns} for a store file, ${sufficientRunsOfCore} for a core)`,
       ),
     )
-    .addOption(flag("--shrink-runs", shrinkRunsNote))
-    .addOption(flag("--no-shrink"))
-    .addOption(
-      new Option(
-        "--guest <kind>",
-        "run the nodes of a store file only as WebAssembly, in this process, or as native Linux programs (default: wasm for Go packages, process for a file with inProcess, and native if the nodes cannot run that way); native also turns --target faultline into faultline-native",
-      ).choices(guestKinds),
-    )
-    .addOption(
-      new Option(
-        "--file-system <kind>",
-        `${fileSystemHelp}; not for Faultline's core (default: ext4, or posix for faultline-native)`,
-      ).choices(fileSystemKinds),
-    )
-    .option(
-      "--drills <n>",
-      `try each shrunk failure of a store or etcd up to this many times on real processes (default: ${drillsDefault}, or 0 with --known)`,
-      wholeNumber({ min: 0, max: 100 }),
-    )
+    .addOption(flag("--keep-going", "(default in the search of a store or etcd)").hideHelp())
+    .addOption(flag("--no-keep-going", "this is the default in the search of Faultline's core"))
+    .addOption(flag("--seed", "every chosen scenario runs with it (default: 1)"))
+    .addOption(flag("--seeds", "the seeds take the scenarios in turn; with a folder, each seed repeats the search"))
+    .addOption(flag("--jobs", "by default one for each processor core, within a container's limits"))
     .addOption(flag("--verify", "Faultline's core then also encodes and decodes every message"))
     .addOption(flag("--without-invariants").hideHelp())
-    .addOption(
-      flag(
-        "--out",
-        `it gets the first runs of each failure signature; with this option, a single run is kept even if it holds (default: ${defaultOut})`,
-      ),
-    )
-    .addOption(flag("--verbose"))
-    .addOption(
-      flag(
-        "--json",
-        'one object for each seed, and for each other run that fails; the last object has the overall result in its field "command"',
-      ),
-    )
+    .optionsGroup("In CI:")
+    .addOption(flag("--shard"))
     .addOption(
       new Option(
-        "--exhaustive",
-        "with a folder of commands: try each fault at each point; without --target: explore all interleavings of small scenarios of Faultline's core",
-      ),
+        "--blob <file>",
+        "write the shard's results here, for faultline merge (default: shard-i-of-n.json in --out)",
+      ).hideHelp(),
     )
+    .addOption(flag("--known", "these plans run first, and new failures are added"))
+    .addOption(flag("--excuse", "a new signature fails the command once, and is added").conflicts("known").hideHelp())
+    .addOption(flag("--accepted"))
+    .optionsGroup("Exploration with --exhaustive:")
     .addOption(exhaustiveLimit("--depth", "maximum number of steps of a path", 1_000_000))
     .addOption(
       exhaustiveLimit(
@@ -139,8 +146,38 @@ export function run(argv: readonly string[]): Promise<number> {
       ),
     )
     .addOption(exhaustiveLimit("--budget-s", "time limit for each scenario, in seconds", 1_000_000))
-    .addHelpText("after", () => (asksFullHelp(argv) ? exhaustiveHelp() + termsHelp : "") + simExamples);
-  if (!asksFullHelp(argv)) program.configureHelp({ formatHelp: () => shortSimHelp });
+    .optionsGroup("Output:")
+    .addOption(
+      flag(
+        "--out",
+        `it gets the first runs of each failure signature; with this option, a single run is kept even if it holds (default: ${defaultOut})`,
+      ),
+    )
+    .addOption(
+      flag(
+        "--shrink-s",
+        `the time applies to each failure signature (default: ${shrinkSDefault}), and with --known to all together (default: ${knownShrinkSDefault})`,
+      ).hideHelp(),
+    )
+    .addOption(flag("--shrink-runs", shrinkRunsNote).hideHelp())
+    .addOption(flag("--no-shrink"))
+    .addOption(
+      new Option(
+        "--drills <n>",
+        `try each shrunk failure of a store or etcd up to this many times on real processes (default: ${drillsDefault}, or 0 with --known)`,
+      )
+        .argParser(wholeNumber({ min: 0, max: 100 }))
+        .hideHelp(),
+    )
+    .addOption(new Option("--points", "list all coverage points, with the number of runs that reached each").hideHelp())
+    .addOption(flag("--verbose"))
+    .addOption(
+      flag(
+        "--json",
+        'one object for each seed, and for each other run that fails; the last object has the overall result in its field "command"',
+      ),
+    );
+  addHelp(program, argv, help);
   return runVerb(program, argv, (names: readonly string[], flags: Flags) => {
     const explores = flags.exhaustive && !isOfFolder(flags);
     if (!explores) refuseOwnCommand(argv);
@@ -152,11 +189,7 @@ export function run(argv: readonly string[]): Promise<number> {
 }
 
 const exhaustiveLimit = (name: string, meaning: string, max: number): Option =>
-  new Option(`${name} <n>`, `with --exhaustive: ${meaning}`).argParser(wholeNumber({ min: 1, max })).hideHelp();
-
-const exhaustiveHelp = (): string =>
-  `\nSmall scenarios, as in faultline sim --exhaustive new-leader-reads:\n${smallScenarioHelp()}` +
-  "An exploration that reaches a limit from the command line passes; one that reaches the default limit of states fails.\n";
+  new Option(`${name} <n>`, meaning).argParser(wholeNumber({ min: 1, max })).hideHelp();
 
 const exhaustiveFlags = ["depth", "statesMax", "budgetS"];
 /** All other flags apply only to random seeds. */

@@ -17,6 +17,7 @@ import {
   namesFolder,
   refuseKeepGoing,
   targetFlag,
+  targetsHelp,
   termsHelp,
 } from "../../../reports/campaign/flags.ts";
 import { seedsOf } from "../../../reports/campaign/seeds.ts";
@@ -25,6 +26,7 @@ import { maskLogs } from "../../../reports/files/mask-logs.ts";
 import { readPlanFile } from "../../../reports/files/plan-file.ts";
 import { newCommand, repeated, runVerb } from "../../../reports/host/command.ts";
 import { exitCodes, UsageError } from "../../../reports/host/exit-code.ts";
+import { addHelp, type HelpText } from "../../../reports/host/help.ts";
 import { replaceTextFile, requireWritableDirectory } from "../../../reports/host/output.ts";
 import { TimeLimit } from "../../../reports/host/time-limit.ts";
 import { compileNode } from "../../../reports/load/compile-node.ts";
@@ -62,95 +64,117 @@ type GivenFlags = Omit<DrillFlags, "network"> & { readonly network?: string };
  */
 export function run(argv: readonly string[], compiler?: TargetOptions["compiler"]): Promise<number> {
   const program = newCommand("faultline drill")
-    .description(
-      "Runs etcd, Faultline's member or any other server as real processes under faults, and checks what their clients observed.",
-    )
+    .description("Runs a target as real processes under faults, and checks what its clients see.")
     .usage("[options] [scenario...]\n       faultline drill [options] --target nodes:FILE -- COMMAND [ARGUMENT...]")
-    .argument("[scenario...]", "scenario names (default: all that run on real processes; see faultline list scenarios)")
-    .addOption(targetFlag(drilledTargets, "(default: faultline, or the store of a simulated plan)"))
-    .addOption(flag("--seed", "every chosen scenario runs with it (default: derived from the current time)"))
-    .addOption(flag("--seeds", "the seeds take the scenarios in turn").conflicts("plan"))
-    .addOption(flag("--from"))
-    .addOption(flag("--search-s", "--shrink-s adds to that time; failures are grouped by their signature"))
-    .addOption(flag("--keep-going", "(default in a search)"))
-    .addOption(flag("--no-keep-going"))
-    .addOption(flag("--excuse", "a new signature fails the command once, and is added"))
-    .addOption(flag("--accepted"))
-    .addOption(
-      flag(
-        "--shrink-s",
-        `only a search shrinks, and all its new failures share this time (default: up to ${shrinkSDefault}, within the margin of --search-s)`,
-      ),
+    .argument(
+      "[scenario...]",
+      "scenarios to run, from faultline list scenarios; without names, all those for real processes run",
     )
-    .addOption(flag("--no-shrink"))
-    .addOption(flag("--shard").conflicts("plan"))
-    .addOption(flag("--jobs", "(default: 1; in a search 2, or 1 on one core or with netns)"))
+    .optionsGroup("What to run:")
+    .addOption(targetFlag(drilledTargets, "a simulated plan brings its own store (default: faultline)"))
+    .addOption(flag("--from"))
     .option("--plan <file>", "run this plan.json instead of a scenario")
     .option(
       "--network <kind>",
-      "proxy (a TCP proxy per node), netns (a network namespace per node), or auto (netns if possible) (default: proxy, or auto for a folder or a store with several nodes)",
+      "how to break links: proxy, netns or auto; the default is proxy, or auto for a folder or a store with several nodes",
     )
-    .addOption(flag("--tls"))
-    .addOption(flag("--member-flag"))
-    .option(
-      "--release <binary>",
-      "another etcd, to which members are upgraded or downgraded; may be repeated",
-      repeated,
+    .addOption(
+      new Option("--file-system <kind>", `${fileSystemHelp} (default: ext4, or posix for faultline)`).hideHelp(),
     )
-    .option("--installed", "run the programs in PATH, instead of compiling the Go packages of a store file")
-    .option("--file-system <kind>", `${fileSystemHelp} (default: ext4, or posix for faultline)`)
+    .addOption(
+      new Option(
+        "--installed",
+        "run the programs in PATH, instead of compiling the Go packages of a store file",
+      ).hideHelp(),
+    )
     .option(
       "--probe",
-      "list the faults that this machine supports, test a store file in a baseline run without faults, and exit",
+      "list the faults that this machine supports, and exit; a store file also gets a baseline run without faults",
     )
     .addOption(
       new Option(
         "--dry-run",
-        "with nodes:FILE: print each command with its node, check the nodes, and change nothing",
+        "with nodes:FILE: print the commands, and change nothing; it names the node of each, and checks the nodes",
       ).conflicts(["probe", "json"]),
     )
+    .optionsGroup("Members of etcd or Faultline:")
+    .addOption(flag("--tls").hideHelp())
+    .addOption(flag("--member-flag").hideHelp())
+    .addOption(
+      new Option("--release <binary>", "another etcd, to which members are upgraded or downgraded; may be repeated")
+        .argParser(repeated)
+        .hideHelp(),
+    )
+    .optionsGroup("Runs:")
+    .addOption(flag("--search-s", "--shrink-s adds to that time; failures are grouped by their signature"))
+    .addOption(flag("--keep-going", "(default in a search)").hideHelp())
+    .addOption(flag("--no-keep-going").hideHelp())
+    .addOption(flag("--seed", "every chosen scenario runs with it; by default it comes from the current time"))
+    .addOption(flag("--seeds", "the seeds take the scenarios in turn").conflicts("plan"))
+    .addOption(flag("--jobs", "a search makes 2, or 1 on one core or with netns (default: 1)").hideHelp())
+    .optionsGroup("In CI:")
+    .addOption(flag("--shard").conflicts("plan").hideHelp())
+    .addOption(flag("--excuse", "a new signature fails the command once, and is added").hideHelp())
+    .addOption(flag("--accepted").hideHelp())
+    .optionsGroup("Output:")
     .addOption(flag("--out").default(defaultOut))
+    .addOption(
+      flag(
+        "--shrink-s",
+        `only a search shrinks, and all its new failures share this time (default: up to ${shrinkSDefault}, within the margin of --search-s)`,
+      ).hideHelp(),
+    )
+    .addOption(flag("--no-shrink").hideHelp())
     .addOption(flag("--verbose"))
-    .addOption(flag("--json", "one object for each run, or one for a whole search"))
-    .addHelpText("after", help);
+    .addOption(flag("--json", "one object for each run, or one for a whole search"));
+  addHelp(program, argv, help);
   return runVerb(program, argv, (names: readonly string[], flags: GivenFlags) => {
     const procedure = procedureOf(argv, names, flags);
     return drill(procedure === undefined ? names : [], { ...flags, compiler, procedure }, argv);
   });
 }
 
-const help = `${termsHelp}
-Networks:
-  proxy needs no privileges and no tools. netns runs the drill in network and mount namespaces of its own, as root or
-  as an ordinary user if the system allows user namespaces. It drops real packets and fills real (small) disks, and it
-  changes nothing outside. A drill refuses a scenario or a plan with a fault that the machine or the target lacks.
-
-Search:
-  Without scenario names, --search-s combines loads, faults and settings in each run. The seeds determine
-  these choices; the search does not learn from the results of earlier runs.
-
-Your own procedure:
-  With nodes:FILE, a command after -- runs on this machine, under the load and the checks. The drill makes no fault, and
-  logs in to no node. The run lasts until the command has ended and the nodes serve. It fails if the command fails.
-
-Examples:
-  faultline drill --search-s 600 --target etcd --accepted known-causes
-  faultline drill leader-killed --target etcd@3.7.5 --seed 7
-  faultline drill leader-killed paused-leader --seeds 10
-  faultline drill --seeds 100 --jobs 2 --shard 1/4
-  faultline drill leader-cut-off --network netns
-  faultline drill leader-cut-off --tls
-  faultline drill --probe --network netns --target etcd
-  faultline drill leader-killed --target nodes:staging.yaml --dry-run
-  faultline drill --target nodes:staging.yaml -- ansible-playbook upgrade-etcd.yml
-  faultline drill --probe --target 'command:server --listen {client-address} --data {data-dir}'
-  faultline drill leader-killed --target zookeeper
-  faultline drill --search-s 300 --target ./my-store.ts
-  faultline drill --target ./crash-test
-  faultline drill --search-s 300 --target nats@2.15.3
-  faultline drill --plan reports/out/RUN/shrunk.json
-  faultline drill steady --target 127.0.0.1:2379,127.0.0.1:22379
-`;
+const help: HelpText = {
+  sections: { Targets: targetsHelp(drilledTargets) },
+  examples: [
+    "faultline drill leader-killed --target etcd@3.7.5 --seed 7",
+    "faultline drill --search-s 300 --target ./my-store.ts",
+    "faultline drill leader-killed --target nodes:staging.yaml --dry-run",
+    "faultline drill --target nodes:staging.yaml -- ansible-playbook upgrade.yml",
+  ],
+  details: {
+    Networks: [
+      ["proxy", "puts a TCP proxy in front of each node. It needs no privileges and no tools."],
+      [
+        "netns",
+        "gives each node a network namespace. It drops real packets and fills small real disks, and it changes nothing outside its network and mount namespaces. It needs root, or a system that allows user namespaces.",
+      ],
+      ["auto", "uses netns if that is possible, and otherwise proxy."],
+      "A drill refuses a scenario or a plan with a fault that the machine or the target lacks.",
+    ],
+    Search: [
+      "Without scenario names, --search-s combines loads, faults and settings in each run. The seeds determine these choices. The search does not learn from the results of earlier runs.",
+    ],
+    "Your own procedure": [
+      "With nodes:FILE, the command after the two dashes runs on this machine, under the load and the checks. The drill makes no fault, and logs in to no node. The run lasts until the command has ended and the nodes serve. It fails if the command fails.",
+    ],
+    Terms: termsHelp,
+  },
+  moreExamples: [
+    "faultline drill --search-s 600 --target etcd --accepted known-causes",
+    "faultline drill leader-killed paused-leader --seeds 10",
+    "faultline drill --seeds 100 --jobs 2 --shard 1/4",
+    "faultline drill leader-cut-off --network netns",
+    "faultline drill leader-cut-off --tls",
+    "faultline drill --probe --network netns --target etcd",
+    "faultline drill --probe --target 'command:server --listen {client-address} --data {data-dir}'",
+    "faultline drill leader-killed --target zookeeper",
+    "faultline drill --target ./crash-test",
+    "faultline drill --search-s 300 --target nats@2.15.3",
+    "faultline drill --plan reports/out/RUN/shrunk.json",
+    "faultline drill steady --target 127.0.0.1:2379,127.0.0.1:22379",
+  ],
+};
 
 async function drill(names: readonly string[], given: GivenFlags, argv: readonly string[]): Promise<number> {
   const plan = given.plan === undefined ? undefined : readPlan(given, given.plan, [...names, ...(given.from ?? [])]);

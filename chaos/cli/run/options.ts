@@ -3,11 +3,11 @@
  */
 
 import { type Command, InvalidArgumentError, Option } from "commander";
-import { tableLines } from "../../../core/text.ts";
-import { defaultOut, flag, localTargets, targetFlag } from "../../../reports/campaign/flags.ts";
+import { defaultOut, flag, localTargets, targetFlag, targetsHelp } from "../../../reports/campaign/flags.ts";
 import type { SeedRange } from "../../../reports/campaign/seeds.ts";
 import { newCommand, repeated, wholeNumber } from "../../../reports/host/command.ts";
 import { UsageError } from "../../../reports/host/exit-code.ts";
+import { addHelp, type HelpText } from "../../../reports/host/help.ts";
 import { faultNameShape, kindsNamed } from "../../../scenarios/plan/faults/fault-names.ts";
 import { memberFlag } from "../../../scenarios/plan/plan-shape.ts";
 import { situations } from "../../../scenarios/targets/client/aim/situations.ts";
@@ -95,62 +95,123 @@ export function realOptionsOf({ faults, target }: RunFlags): WorldOptions {
   return { target: runTargetOf(target).real, faults: faults.filter((kind) => !isVirtual(kind)) };
 }
 
-const meanings = (table: { readonly [name: string]: { readonly meaning: string } }): string =>
-  tableLines(Object.entries(table).map(([name, { meaning }]) => [`  ${name}`, meaning])).join("\n");
+const meanings = (table: { readonly [name: string]: { readonly meaning: string } }) =>
+  Object.entries(table).map(([name, { meaning }]) => [name, meaning] as const);
 
-const help = `
-Each instance finds its endpoints in ETCD_ENDPOINTS and ETCDCTL_ENDPOINTS. In the
-arguments, {endpoints}, {endpoint}, {host}, {port}, {instance} and {dir} are replaced.
-{dir} (FAULTLINE_DIR) is empty at the start of each seed; it gets the standard output
-of each instance as instance-1.out, instance-2.out, and so on.
+const help: HelpText = {
+  examples: [
+    'faultline run --checks all --then "python verify.py" -- python worker.py',
+    "faultline run --checks all --server --instances 3 -- ./api --etcd {endpoints}",
+    "faultline run --checks all --seeds 100 -- ./cmd/worker --etcd {endpoints}",
+  ],
+  details: {
+    Targets: targetsHelp(localTargets),
+    Placeholders: [
+      "Each instance finds its endpoints in ETCD_ENDPOINTS and ETCDCTL_ENDPOINTS. In the arguments, Faultline replaces {endpoints}, {endpoint}, {host}, {port}, {instance} and {dir}. {dir} (FAULTLINE_DIR) is empty at the start of each seed. It gets the standard output of each instance as instance-1.out, instance-2.out, and so on.",
+    ],
+    "Go packages": [
+      "If you give the folder of a Go package as the command, it runs in virtual time: sleeps take no real time, and a failure repeats exactly. If it is not a main package, its tests run, and the arguments are flags of go test. ./... runs the tests of all packages.",
+    ],
+    Rules: [
+      "A seed fails if a check does not hold, or if an instance or a shell command (--beside, --during or --then) has an exit code other than 0. It also fails if the program breaks one of these rules, unless --ignore names it:",
+      ...meanings(programRules),
+    ],
+    Situations: [
+      "With --checks, Faultline also creates these situations, each in a run of its own. A baseline run without faults shows which of them apply to your program:",
+      ...meanings(situations),
+    ],
+  },
+};
 
-If you give the folder of a Go package as the command, it runs in virtual time: sleeps
-take no real time, and a failure repeats exactly. If it is not a main package, its tests
-run, and the arguments are flags of go test. ./... runs the tests of all packages.
-
-A seed fails if a check does not hold, if an instance ends with another exit code
-than 0, or if the command of --beside, --during or --then does.
-
-A run also fails if the program breaks one of these rules, unless --ignore names it:
-${meanings(programRules)}
-
-With --checks, Faultline also creates these situations, each in a run of its own. A baseline
-run without faults shows which of them apply to your program:
-${meanings(situations)}
-
-Examples:
-  faultline run --checks all --instances 2 --then "python verify.py" -- python worker.py {endpoint}
-  faultline run --checks all --server --instances 3 -- ./api --etcd {endpoints}
-  faultline run --checks all --server --instances 3 --seeds 100 -- ./cmd/api --etcd {endpoints}`;
-
-export function runCommand(): Command {
+export function runCommand(argv: readonly string[]): Command {
   const seconds = (min: number) => wholeNumber({ min, max: 36_000 });
-  return newCommand("faultline run")
+  const program = newCommand("faultline run")
     .description(
       "Runs your client of etcd, in any language, against a cluster under faults, and checks the history of its calls. Each run ends with the healing, which repairs all faults.",
     )
     .usage("[options] -- COMMAND...")
     .argument("<COMMAND...>", "the program or a Go package, and its arguments")
     .passThroughOptions()
+    .optionsGroup("Your program:")
+    .option("--instances <N>", "copies of the command that run at once", wholeNumber({ min: 1, max: 64 }), 1)
+    .option("--server", "the command runs until it gets SIGTERM; that comes after the healing and --then")
+    .addOption(new Option("--restart", "start an instance again after it has failed, as a supervisor does").hideHelp())
+    .addOption(
+      new Option("--free-ports <NAMES>", "a list such as http,sql: each instance gets {http-port} and {sql-port}")
+        .argParser(portNamesOf)
+        .hideHelp(),
+    )
+    .optionsGroup("Shell commands around it:")
+    .option("--setup <COMMAND>", "runs before the instances", shellCommandOf)
+    .option(
+      "--ready <COMMAND>",
+      "succeeds when {instance} is ready; faults begin when all instances are ready",
+      shellCommandOf,
+    )
+    .addOption(
+      new Option("--beside <COMMAND>", "runs beside the instances, for example as a writer; may be repeated")
+        .argParser(shellCommandsOf)
+        .hideHelp(),
+    )
+    .addOption(
+      new Option("--during <COMMAND>", "checks the instances once a second during the faults")
+        .argParser(shellCommandOf)
+        .hideHelp(),
+    )
+    .option("--then <COMMAND>", "runs after the healing, and checks the result", shellCommandOf)
+    .optionsGroup("Checks:")
     .option(
       "--checks <RULES>",
-      '"all", or a list of the rules below; each run waits for the recovery of the program, and the situations below must be tested',
+      'check "all" rules for clients, or those in this list; each run then waits for the recovery of the program, and the situations below must be tested',
       rulesOf,
     )
     .option(
       "--ignore <NAMES>",
-      'a list of rules, situations and checks that do not affect the verdict; "situations" means all situations, and "files" lets a Go package pass although some of its source files for Linux are left out in virtual time',
+      'leave these rules, situations or checks out of the verdict; "situations" means all situations, and "files" lets a Go package pass although some of its source files for Linux are left out in virtual time',
       ignoredOf,
     )
-    .option(
-      "--pairs <N>",
-      `with --checks: the maximum number of runs that combine two situations (default: ${pairsDefault} in virtual time, 0 in real time)`,
-      wholeNumber({ min: 0, max: 1_000 }),
+    .addOption(
+      new Option(
+        "--pairs <N>",
+        `with --checks: the maximum number of runs that combine two situations (default: ${pairsDefault} in virtual time, 0 in real time)`,
+      )
+        .argParser(wholeNumber({ min: 0, max: 1_000 }))
+        .hideHelp(),
     )
+    .addOption(
+      new Option(
+        "--wait-s <S>",
+        `seconds to wait for the program's first call, for its exit after healing, and for each shell command (default: ${waitSDefault}, or ${waitSOfTests} for Go tests in virtual time)`,
+      )
+        .argParser(seconds(1))
+        .hideHelp(),
+    )
+    .addOption(
+      new Option(
+        "--recover-s <S>",
+        "seconds after healing within which the program must obey the rules again (default: 30, or the TTL of its leases if that is longer)",
+      )
+        .argParser(seconds(1))
+        .hideHelp(),
+    )
+    .optionsGroup("Cluster:")
+    .addOption(targetFlag(localTargets).default("faultline"))
+    .addOption(
+      new Option("--members <N>", "size of the cluster")
+        .argParser(wholeNumber({ min: 1, max: 9 }))
+        .default(3)
+        .hideHelp(),
+    )
+    .addOption(flag("--member-flag").argParser(memberFlagsOf).hideHelp())
+    .addOption(flag("--tls", "commands get {cacert}, {cert} and {key}").hideHelp())
+    .addOption(
+      new Option("--user <NAME:PASSWORD>", "enable authentication, with this user for all keys")
+        .argParser(userOf)
+        .hideHelp(),
+    )
+    .optionsGroup("Runs:")
     .addOption(flag("--seeds", `(default: ${seedsDefault})`))
-    .addOption(flag("--seed", "without --seeds, only this run is made, and no situations"))
-    .addOption(flag("--keep-going", "only the first failure is shrunk"))
-    .addOption(flag("--no-keep-going", "(default)"))
+    .addOption(flag("--seed", "without --seeds, Faultline makes only this run, and creates no situations"))
     .addOption(
       new Option(
         "--faults <KINDS>",
@@ -159,65 +220,34 @@ export function runCommand(): Command {
         .argParser(kindsOf)
         .default(programFaultKinds, "all"),
     )
-    .option("--instances <N>", "copies of the command that run at once", wholeNumber({ min: 1, max: 64 }), 1)
-    .option("--server", "the command runs until it gets SIGTERM, after healing and --then")
-    .option("--restart", "start an instance again after it has failed, as a supervisor does")
-    .option(
-      "--free-ports <NAMES>",
-      "a list such as http,sql: each instance gets {http-port} and {sql-port}",
-      portNamesOf,
+    .addOption(
+      new Option("--faults-s <S>", "seconds from the start of a seed's faults to the healing")
+        .argParser(seconds(1))
+        .default(10)
+        .hideHelp(),
     )
-    .option("--setup <COMMAND>", "a shell command that runs before the instances", shellCommandOf)
-    .option(
-      "--ready <COMMAND>",
-      "a shell command that succeeds when {instance} is ready; faults begin when all instances are ready",
-      shellCommandOf,
-    )
-    .option(
-      "--beside <COMMAND>",
-      "a shell command that runs beside the instances, such as a writer (repeatable)",
-      shellCommandsOf,
-    )
-    .option(
-      "--during <COMMAND>",
-      "a shell command that checks the instances once a second during the faults",
-      shellCommandOf,
-    )
-    .option("--then <COMMAND>", "a shell command that runs after healing, and checks the result", shellCommandOf)
-    .option("--members <N>", "size of the cluster", wholeNumber({ min: 1, max: 9 }), 3)
-    .addOption(targetFlag(localTargets).default("faultline"))
-    .addOption(flag("--member-flag").argParser(memberFlagsOf))
-    .addOption(flag("--tls", "commands get {cacert}, {cert} and {key}"))
-    .option("--user <NAME:PASSWORD>", "enable authentication, with this user for all keys", userOf)
-    .option("--faults-s <S>", "seconds from the start of a seed's faults to the healing", seconds(1), 10)
-    .option(
-      "--wait-s <S>",
-      `seconds to wait for the program's first call, for its exit after healing, and for each shell command (default: ${waitSDefault}, or ${waitSOfTests} for Go tests in virtual time)`,
-      seconds(1),
-    )
-    .option(
-      "--recover-s <S>",
-      "seconds after healing within which the program must obey the rules again (default: 30, or the TTL of its leases if that is longer)",
-      seconds(1),
-    )
-    .addOption(flag("--shrink-s", "a failed seed is repeated with fewer faults").default(120))
-    .addOption(flag("--no-shrink"))
+    .addOption(flag("--keep-going", "only the first failure is shrunk").hideHelp())
+    .addOption(flag("--no-keep-going", "(default)").hideHelp())
     .addOption(
       flag(
         "--jobs",
         "(default: with --checks or --free-ports one for each core, up to 8, unless runs would share a port or file)",
-      ),
+      ).hideHelp(),
     )
+    .optionsGroup("Output:")
     .addOption(flag("--out").default(defaultOut))
-    .option("--report-all", "write a report of each run, also if it passes")
+    .addOption(flag("--shrink-s", "a failed seed is repeated with fewer faults").default(120).hideHelp())
+    .addOption(flag("--no-shrink").hideHelp())
+    .addOption(new Option("--report-all", "write a report of each run, also if it passes").hideHelp())
     .addOption(flag("--verbose"))
     .addOption(
       flag(
         "--json",
         'one object for each run that affects the verdict; the last object has the overall result in its field "command"',
       ),
-    )
-    .addHelpText("after", help);
+    );
+  addHelp(program, argv, help);
+  return program;
 }
 
 function listOf<Name extends string>(text: string, known: readonly Name[], remedy: string): Name[] {

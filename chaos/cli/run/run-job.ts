@@ -58,7 +58,7 @@ const jobsDefaultMax = 8;
 /** @param argv after the command @returns the exit code of the process */
 export function run(argv: readonly string[]): Promise<number> {
   const json = new JsonOutput();
-  return runVerb(runCommand(), argv, async (words: readonly string[], given: RunFlags) => {
+  return runVerb(runCommand(argv), argv, async (words: readonly string[], given: RunFlags) => {
     const line = { flags: applyNoShrink(given), before: argv.slice(0, -words.length), json };
     const misplaced = whyNoGoCommand(words);
     if (misplaced !== undefined) throw new UsageError(misplaced);

@@ -8,9 +8,17 @@ import { existsSync, rmdirSync } from "node:fs";
 import { resolve } from "node:path";
 import { Option } from "commander";
 import { tableLines } from "../../../core/text.ts";
-import { defaultOut, flag, localTargets, namesEtcdBuild, targetFlag } from "../../../reports/campaign/flags.ts";
+import {
+  defaultOut,
+  flag,
+  localTargets,
+  namesEtcdBuild,
+  targetFlag,
+  targetsHelp,
+} from "../../../reports/campaign/flags.ts";
 import { newCommand, runVerb, wholeNumber } from "../../../reports/host/command.ts";
 import { exitCodes, UsageError } from "../../../reports/host/exit-code.ts";
+import { addHelp, type HelpText } from "../../../reports/host/help.ts";
 import { requireWritableDirectory } from "../../../reports/host/output.ts";
 import { runbookNamed, runbooks } from "../../../scenarios/catalog/runbooks/index.ts";
 import { type Runbook, stepSDefault } from "../../../scenarios/catalog/runbooks/runbook.ts";
@@ -49,8 +57,9 @@ export function run(argv: readonly string[], compileEtcd: CompileEtcd): Promise<
   const ofRun = ["etcdctl", "seed", "stepTimeout", "keep", "out", "json"];
   const ofStart = [...ofRun, "target", "tls", "print"];
   const program = newCommand("faultline runbook")
-    .description("run an operator's task on local members under load, or print it as a page")
-    .argument("[runbook]", "without a name, list all runbooks")
+    .description("Runs an operator's task on local members under load, or prints it as a page.")
+    .argument("[runbook]", "the task to run (default: list all tasks)")
+    .optionsGroup("Cluster:")
     .addOption(targetFlag(localTargets, "(default: faultline)"))
     .addOption(flag("--tls"))
     .optionsGroup("Page:")
@@ -58,16 +67,10 @@ export function run(argv: readonly string[], compileEtcd: CompileEtcd): Promise<
     .option("--members <list>", "your members as NAME=HOST[:CLIENT_PORT:PEER_PORT],…")
     .option("--data-dir <path>", "their data directory (default: /var/lib/<service>/default)")
     .option("--service <name>", "their systemd service and user (default: the name of the program)")
-    .optionsGroup("Run:")
-    .option("--etcdctl <path>", "etcdctl for the steps (default: that of the target)")
-    .addOption(flag("--seed", "(default: derived from the current time)"))
-    .option("--step-timeout <seconds>", "time limit of one step", wholeNumber({ min: 1, max: 3_600 }), stepSDefault)
-    .addOption(flag("--out").default(defaultOut))
-    .addOption(flag("--json", "the result, or the list"))
     .optionsGroup("After an unexpected answer:")
     .option(
       "--keep <minutes>",
-      "keep the cluster this long; 0: remove it at once",
+      "keep the cluster this long; 0 removes it at once",
       wholeNumber({ min: 0, max: 720 }),
       60,
     )
@@ -75,16 +78,29 @@ export function run(argv: readonly string[], compileEtcd: CompileEtcd): Promise<
     .option("--skip", "with --continue: skip the step")
     .addOption(new Option("--stop <dir>", "end the members and delete their files").conflicts(ofStart))
     .addOption(new Option("--background").hideHelp())
-    .addHelpText("after", examples);
+    .optionsGroup("Run:")
+    .addOption(new Option("--etcdctl <path>", "etcdctl for the steps (default: that of the target)").hideHelp())
+    .addOption(flag("--seed", "(default: derived from the current time)"))
+    .addOption(
+      new Option("--step-timeout <seconds>", "time limit of one step")
+        .argParser(wholeNumber({ min: 1, max: 3_600 }))
+        .default(stepSDefault)
+        .hideHelp(),
+    )
+    .addOption(flag("--out").default(defaultOut))
+    .addOption(flag("--json", "the result, or the list"));
+  addHelp(program, argv, help);
   return runVerb(program, argv, (name: string | undefined, flags: RunbookFlags) => act(name, flags, argv, compileEtcd));
 }
 
-const examples = `
-Examples:
-  faultline runbook replace-member
-  faultline runbook restore-snapshot --target etcd --tls
-  faultline runbook rolling-restart --print --members a=10.0.0.1,b=10.0.0.2,c=10.0.0.3
-`;
+const help: HelpText = {
+  sections: { Targets: targetsHelp(localTargets) },
+  examples: [
+    "faultline runbook replace-member",
+    "faultline runbook restore-snapshot --target etcd --tls",
+    "faultline runbook rolling-restart --print --members a=host1,b=host2,c=host3",
+  ],
+};
 
 async function act(
   name: string | undefined,

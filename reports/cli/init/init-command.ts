@@ -9,6 +9,7 @@ import { namesStore } from "../../../scenarios/targets/store/store-name.ts";
 import { newCommand, runVerb } from "../../host/command.ts";
 import { faultlineLine } from "../../host/command-line.ts";
 import { exitCodes, UsageError } from "../../host/exit-code.ts";
+import { addHelp, type HelpText } from "../../host/help.ts";
 import { createDirectory, writingTo } from "../../host/output.ts";
 import { unlessFailsWith } from "../../host/paths.ts";
 import { hasTestScript, pipelineOf, pipelinePath } from "./pipeline.ts";
@@ -67,16 +68,17 @@ const folders = {
 } as const;
 type Folder = (typeof folders)[keyof typeof folders];
 
-const examples = `
-Examples:
-  faultline init crash-test
-  faultline init --services visits
-  faultline init kv.ts
-  faultline init --in-process register
-  faultline init --core paxos
-  faultline init --ci register/kv.ts
-  faultline init --nodes admin@etcd1 staging.yaml
-`;
+const help: HelpText = {
+  examples: [
+    "faultline init crash-test",
+    "faultline init --services visits",
+    "faultline init kv.ts",
+    "faultline init --in-process register",
+    "faultline init --core paxos",
+    "faultline init --ci register/kv.ts",
+    "faultline init --nodes admin@etcd1 staging.yaml",
+  ],
+};
 
 /** @param argv after the command @returns the exit code of the process */
 export function runInit(argv: readonly string[], discover: DiscoverNodes): Promise<number> {
@@ -86,8 +88,9 @@ export function runInit(argv: readonly string[], discover: DiscoverNodes): Promi
     )
     .argument(
       "<NAME>",
-      "a new or empty folder, or a new file that ends in .ts (with --nodes, in .yaml); with --ci, your store file",
+      "a new or empty folder, or a new file that ends in .ts. With --nodes, a new file that ends in .yaml. With --ci, your store file",
     )
+    .optionsGroup("What to write, instead of a crash test or a store file:")
     .option("--services", "write a test of services, whose example needs Redis")
     .option("--in-process", "write a folder with nodes in TypeScript, their store file and a test for vitest")
     .option("--core", "write a folder with a protocol without I/O, its thin server, and tests of both")
@@ -95,9 +98,10 @@ export function runInit(argv: readonly string[], discover: DiscoverNodes): Promi
       "--ci",
       "write a workflow for GitHub Actions: tests and kept plans on each pull request, a search each night",
     )
-    .option("--nodes <login>", "write the nodes file of your etcd cluster; it only reads this one host, over ssh")
+    .option("--nodes <login>", "write the nodes file of your etcd cluster, by reading only this one host over ssh")
     .option("--unit <name>", "with --nodes: the unit, container or static pod, if the host runs several members")
-    .addHelpText("after", examples);
+    .optionsGroup("Help:");
+  addHelp(program, argv, help);
   return runVerb(program, argv, (name: string, flags: InitFlags) => {
     const { nodes: login, unit } = flags;
     const chosen = (["inProcess", "core", "services"] as const).filter((it) => flags[it]).map((it) => folders[it]);

@@ -30,16 +30,24 @@ export interface SearchFlags extends CampaignFlags {
 }
 
 /** Adds the flags that do not change the folder. */
-export function addSearchFlags(program: Command): Command {
+export function addSearchFlags(program: Command): void {
   program
-    .option("--keep <dir>", "write the generated folder of commands here, for faultline sim --target")
+    .optionsGroup("Runs:")
     .option("--exhaustive", "try all points, however long that takes")
-    .addOption(flag("--out", "(default: a new temporary directory)"));
-  for (const name of ["--search-s", "--search-runs", "--seed", "--seeds", "--jobs", "--accepted", "--json"] as const)
-    program.addOption(flag(name, name === "--seeds" ? "each seed repeats the whole search" : undefined));
-  program.addOption(flag("--verbose"));
-  for (const name of ["--verify", "--no-shrink", "--shrink-s"] as const) program.addOption(flag(name).hideHelp());
-  return program;
+    .addOption(flag("--search-s"))
+    .addOption(flag("--search-runs").hideHelp())
+    .addOption(flag("--seed"))
+    .addOption(flag("--seeds", "each seed repeats the whole search").hideHelp())
+    .addOption(flag("--jobs"))
+    .addOption(flag("--verify").hideHelp())
+    .addOption(flag("--accepted"))
+    .optionsGroup("Output:")
+    .addOption(flag("--out", "(default: a new temporary directory)"))
+    .option("--keep <dir>", "write the generated folder of commands here; faultline sim --target runs it")
+    .addOption(flag("--shrink-s").hideHelp())
+    .addOption(flag("--no-shrink").hideHelp())
+    .addOption(flag("--verbose"))
+    .addOption(flag("--json"));
 }
 
 /** @returns the exit code @throws UsageError */

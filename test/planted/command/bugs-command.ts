@@ -12,6 +12,7 @@ import { newCommand, Progress, runVerb, wholeNumber } from "../../../reports/hos
 import { faultlineLine } from "../../../reports/host/command-line.ts";
 import { commitOf } from "../../../reports/host/commit.ts";
 import { exitCodes, UsageError } from "../../../reports/host/exit-code.ts";
+import { addHelp, type HelpText } from "../../../reports/host/help.ts";
 import { replaceTextFile, requireWritableDirectory } from "../../../reports/host/output.ts";
 import type { AnyPlan } from "../../../scenarios/plan/any-plan.ts";
 import { type ScopeName, scopeNames } from "../../../scenarios/plan/step-plan.ts";
@@ -43,50 +44,62 @@ interface Flags {
 
 const shrinkSDefault = 3;
 
+const help: HelpText = {
+  examples: [
+    "faultline list bugs",
+    "faultline bugs vote-granted-before-durable",
+    "faultline bugs --by drills --budget-s 300",
+  ],
+};
+
 export function run(argv: readonly string[]): Promise<number> {
   const program = newCommand("faultline bugs")
     .description(
       "Plants known bugs, one at a time, in a copy of the sources and runs simulations until a check finds the bug.\n" +
         "Needs a source checkout. Exits with 1 when a bug is not found.",
     )
-    .argument("[name...]", "bugs to plant, as listed by `faultline list bugs` (default: all that can be simulated)")
+    .argument("[name...]", "bugs to plant, from faultline list bugs (default: all that can be simulated)")
+    .optionsGroup("Search:")
+    .addOption(
+      new Option(
+        "--by <search>",
+        "search by seeds, exhaustive, drills or native; the last two look for the bugs of the real member, on real processes and in the simulator (default: seeds and exhaustive)",
+      ).choices(["seeds", "exhaustive", "drills", "native"]),
+    )
     .option(
       "--budget-s <n>",
       "time limit for each bug and search, in seconds",
       wholeNumber({ min: 1, max: 86_400 }),
       60,
     )
-    .option(
-      "--budget-cpu-s <n>",
-      "also limit the CPU seconds of random seeds for each bug, and count --shrink-s in CPU seconds, for comparable results on a busy machine",
-      wholeNumber({ min: 1, max: 86_400 }),
-    )
-    .addOption(flag("--jobs", "each searches for one bug (default: one for each core)"))
-    .addOption(flag("--shrink-s", "for each bug").default(shrinkSDefault))
-    .addOption(flag("--no-shrink"))
-    .addOption(new Option("--scope <scope>", "search only in this scope (default: all)").choices(scopeNames))
-    .addOption(flag("--seed", "the search begins with it").default(1))
-    .option("--unguided", "run only new seeds, to measure what the guidance by coverage gains")
     .addOption(
       new Option(
-        "--by <search>",
-        "one kind of search (default: seeds and exhaustive); drills and native: the bugs of the real member, on real processes and in the simulator",
-      ).choices(["seeds", "exhaustive", "drills", "native"]),
+        "--budget-cpu-s <n>",
+        "also limit the CPU seconds of random seeds for each bug, and count --shrink-s in CPU seconds, for comparable results on a busy machine",
+      )
+        .argParser(wholeNumber({ min: 1, max: 86_400 }))
+        .hideHelp(),
     )
-    .addOption(flag("--search-runs", "for each bug of the real member, in place of --budget-s"))
-    .option(
-      "--topics <names>",
-      "for the bugs of the real member: run only these scenarios, separated by commas",
-      (text) => text.split(","),
+    .addOption(flag("--search-runs", "for each bug of the real member, in place of --budget-s").hideHelp())
+    .addOption(flag("--seed", "the search begins with it").default(1))
+    .addOption(flag("--jobs", "each searches for one bug (default: one for each core)"))
+    .addOption(new Option("--scope <scope>", "search only in this scope (default: all)").choices(scopeNames).hideHelp())
+    .addOption(
+      new Option("--topics <names>", "for the bugs of the real member: run only these scenarios, separated by commas")
+        .argParser((text) => text.split(","))
+        .hideHelp(),
     )
-    .addOption(flag("--without-invariants", "implies --by seeds"))
+    .addOption(
+      new Option("--unguided", "run only new seeds, to measure what the guidance by coverage gains").hideHelp(),
+    )
+    .addOption(flag("--without-invariants", "implies --by seeds").hideHelp())
+    .optionsGroup("Output:")
     .addOption(flag("--out", "it gets bugs.md"))
     .option("--report <dir>", "write the page of each failure below <dir>/<name>; its replay has the bug")
-    .addOption(flag("--json", "one object for each bug"))
-    .addHelpText(
-      "after",
-      "\nExamples:\n  faultline list bugs\n  faultline bugs vote-granted-before-durable\n  faultline bugs --by drills --budget-s 300\n",
-    );
+    .addOption(flag("--shrink-s", "for each bug").default(shrinkSDefault).hideHelp())
+    .addOption(flag("--no-shrink"))
+    .addOption(flag("--json", "one object for each bug"));
+  addHelp(program, argv, help);
   return runVerb(program, argv, (names: readonly string[], flags: Flags) => search(names, applyNoShrink(flags), argv));
 }
 

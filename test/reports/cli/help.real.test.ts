@@ -1,10 +1,12 @@
 /*
  * The help texts agree with the commands, and describe Faultline as its pages do.
  */
+
 import { execFileSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { expect, test } from "vitest";
+import { Command } from "commander";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { all, drill, init, run, runbook } from "../../../chaos/cli/index.ts";
 import { check, merge, report } from "../../../reports/cli/index.ts";
 import { bugs, crash, list, replay, shrink, sim, test as suite } from "../../../sim/cli/index.ts";
@@ -90,8 +92,36 @@ test("the check of flags detects those of another command", async () => {
   expect(await unknownFlagsIn(text, "crash")).toEqual(["crash --shrink-runs", "sim --keep"]);
 });
 
-test("the short help of sim has at most 50 lines of 80 columns", async () => {
-  const lines = (await helpOf("sim", "--help")).trimEnd().split("\n");
-  expect(lines.length).toBeLessThanOrEqual(50);
-  expect(lines.filter((line) => line.length > 80)).toEqual([]);
+test("this file covers each command but those in etcd's own form", () => {
+  const help = execFileSync(process.execPath, [builtProgram, "--help-all"], { encoding: "utf8" });
+  const names = help.match(/(?<=^ {2})[a-z]+(?= {2})/gm)?.filter((name) => !name.startsWith("etcd"));
+  expect(names?.toSorted()).toEqual([...commands.keys()]);
+});
+
+test.each([...commands.keys()])(
+  "%s has a short help with groups and examples, and a full one with all flags",
+  async (name) => {
+    const added = vi.spyOn(Command.prototype, "addOption");
+    onTestFinished(() => added.mockRestore());
+    const [short, full] = [await helpOf(name, "--help"), await helpOf(name, "--help-all")];
+    const lines = short.trimEnd().split("\n");
+    expect(lines.length).toBeLessThanOrEqual(50);
+    expect(lines.filter((line) => line.length > 80)).toEqual([]);
+    expect(short).toMatch(new RegExp(`^Examples:\n( {2}.*\n)*? {2}faultline ${name}\\b`, "m"));
+    expect(short).toContain("--help-all");
+    // This is commander's title for the options without a group.
+    expect(short + full).not.toMatch(/^Options:/m);
+    const flagsIn = (help: string) => new Set(help.match(/(?<=^ {2}(-\w, )?)--[a-z-]+/gm));
+    // Faultline passes the flags without a description only to itself.
+    const flags = added.mock.calls.flatMap(([{ long, description }]) => (description === "" ? [] : long));
+    expect(flagsIn(full)).toEqual(new Set([...flags, "--help"]));
+  },
+);
+
+test("the short help has the first clause of a description and its default, and the full help the rest", async () => {
+  const seedIn = (help: string) => /^ {2}--seed <n> +(.*?)\n {2}-/ms.exec(help)?.[1]?.replaceAll(/\s+/g, " ");
+  expect([seedIn(await helpOf("sim", "--help")), seedIn(await helpOf("sim", "--help-all"))]).toEqual([
+    "the seed from which a run is generated (default: 1)",
+    "the seed from which a run is generated; every chosen scenario runs with it (default: 1)",
+  ]);
 });

@@ -85,12 +85,9 @@ const dryRun = { flag: "--dry-run", refusedOn: allBut("nodes"), shows: /--seed 7
 test("the table has each flag that a target can read", async () => {
   // The campaign reads these without the target.
   const ofCampaign = ["--keep-going", "--no-keep-going", "--excuse", "--accepted", "--shrink-s", "--no-shrink"];
-  expect(await unusedFlagsOf(command, [...commandsOf().flat(), probe, dryRun])).toEqual([
-    "--target",
-    ...ofCampaign,
-    "--plan",
-    "--verbose",
-  ]);
+  expect(await unusedFlagsOf(command, [...commandsOf().flat(), probe, dryRun])).toEqual(
+    ["--target", ...ofCampaign, "--plan", "--verbose"].sort(),
+  );
 });
 
 test.for(kinds)("each flag works or is refused on %s", { timeout: 900_000 }, async (kind) => {

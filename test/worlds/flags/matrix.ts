@@ -22,11 +22,11 @@ export interface FlagUse<Kind extends string> {
 
 const nameOf = ({ flag }: FlagUse<string>): string => flag.replace(/[ =].*/, "");
 
-/** Returns the flags in the command's help that no use names. */
+/** Returns the flags in the command's help that no use names, in alphabetical order. */
 export async function unusedFlagsOf(command: Command, uses: readonly FlagUse<string>[]): Promise<string[]> {
   const { stdout } = await printedBy(() => command(["--help-all"]));
   const flags = stdout.match(/(?<=^ {2})--[a-z-]+/gm) ?? expect.unreachable(stdout);
-  return flags.filter((name) => !uses.map(nameOf).includes(name));
+  return flags.filter((name) => !uses.map(nameOf).includes(name)).sort();
 }
 
 /** The paths of the files with this name, at any depth. */

@@ -122,7 +122,7 @@ const ofShrink: Commands = [
 
 test("the tables have each flag whose effect could depend on the kind of target", async () => {
   // --target, --from and --guest choose the kinds. A result must not depend on --jobs, and --points only prints more of it.
-  const ofTargets = ["--target", "--points", "--from", "--jobs", "--guest"];
+  const ofTargets = ["--from", "--guest", "--jobs", "--points", "--target"];
   expect(await unusedFlagsOf(sim, [...ofSim.flat(), ...ofCore])).toEqual(ofTargets);
   // --attach needs --debug, and waits for Ctrl-C.
   expect(await unusedFlagsOf(replay, [...ofReplay.flat(), ...debuggingOf("n1")])).toEqual(["--attach", "--target"]);
