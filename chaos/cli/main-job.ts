@@ -87,7 +87,7 @@ async function mainJob(flags: Flags): Promise<number> {
       `world    Faultline's etcd-compatible store: ${amountText(runs.length, "simulated run")}, then ${amountText(plans.length, "drill")} on real processes\n`,
     );
     return await runCampaign({
-      stages: [simulatedSeeds(runs, out, counter, signal), plannedDrills(plans, options, drillsAtOnce())],
+      stages: [simulatedSeeds(runs, out, counter, signal), plannedDrills(plans, options, { jobs: drillsAtOnce() })],
       ...{ shrinking: shrinkLimitsOf(flags), out, page: "index.html", json: false, text: "stdout", signal },
       verbose: flags.verbose,
       viewsDrills: true,

@@ -22,10 +22,10 @@ import { writeCampaign } from "../files/campaign.ts";
 import { tellCi } from "../files/ci.ts";
 import { KnownCauses } from "../files/known-causes.ts";
 import { type KnownFailures, lineOfFailure } from "../files/known-failures.ts";
-import { Progress } from "../host/command.ts";
+import { Progress, roughTimeText } from "../host/command.ts";
 import { commitOf } from "../host/commit.ts";
 import { exitCodes, throwUnlessViolated } from "../host/exit-code.ts";
-import { amountText, countText, durationText } from "../host/html.ts";
+import { amountText, countText } from "../host/html.ts";
 import type { Shard } from "../host/shard.ts";
 import { timeLimitOf } from "../host/time-limit.ts";
 import type { Budget } from "./budget.ts";
@@ -325,7 +325,7 @@ class Campaign {
 }
 
 /**
- * For example "12 of 50 runs, 1 failed, about 40.0 s left". All counts include the earlier stages. The pace is that of the
+ * For example "12 of 50 runs, 1 failed, about 40 s left". All counts include the earlier stages. The pace is that of the
  * ended runs, so the time left falls during a long run. It leaves out the `start`, which precedes the first fault.
  */
 export function progressText(
@@ -349,8 +349,8 @@ export function progressText(
   );
   const time =
     Number.isFinite(leftMs) && leftMs >= 1_000
-      ? `about ${durationText(leftMs)} left${leftMs === own?.leftMs ? " for those points" : ""}`
-      : `after ${durationText(spent.ms)}`;
+      ? `about ${roughTimeText(leftMs)} left${leftMs === own?.leftMs ? " for those points" : ""}`
+      : `after ${roughTimeText(spent.ms)}`;
   const results = `${failed} failed${undecided === 0 ? "" : `, ${undecided} undecided`}`;
   return `${own === undefined ? "" : `${own.done}, `}${runs}, ${results}, ${time}${activity === undefined ? "" : `; ${activity}`}`;
 }

@@ -9,10 +9,10 @@ import type { RunResult } from "../../scenarios/verdict/run-result.ts";
 import { shortened } from "../explain/explanation.ts";
 import { linesOfDebug } from "../explain/failure-text.ts";
 import { row } from "../explain/screen.ts";
-import { Progress } from "../host/command.ts";
+import { Progress, roughTimeText } from "../host/command.ts";
 import { faultlineLine } from "../host/command-line.ts";
 import { UsageError } from "../host/exit-code.ts";
-import { amountText, durationText } from "../host/html.ts";
+import { amountText } from "../host/html.ts";
 import type { FinishedRun, Stage, World } from "./world.ts";
 
 /** A run of a trial, and what it shows. */
@@ -54,7 +54,7 @@ export async function runTrial({ plans: [short, long] }: Trial, world: TrialWorl
     const beganMs = performance.now();
     const showTime = (): void =>
       progress.show(
-        `${world.activity?.() ?? `still trying ${world.title}`}, after ${durationText(performance.now() - beganMs)}`,
+        `${world.activity?.() ?? `still trying ${world.title}`}, after ${roughTimeText(performance.now() - beganMs)}`,
       );
     const timers = [setInterval(showTime, 1_000), setTimeout(() => progress.print([slowText(plan)]), slowMs)];
     return world.run(plan).finally(() => {

@@ -7,6 +7,7 @@ import { Command, InvalidArgumentError } from "commander";
 import { valuesInWords } from "../../scenarios/secrets/command-values.ts";
 import { exitCodeOf } from "./exit-code.ts";
 import { asksFullHelp } from "./help.ts";
+import { durationText } from "./html.ts";
 import { beginSecrets, hideSecretsAmong, targetWithoutSecrets } from "./secrets.ts";
 import { eraseLine } from "./terminal.ts";
 
@@ -59,6 +60,16 @@ export const wholeNumber =
 
 /** Parses an option that may be given several times. */
 export const repeated = (text: string, earlier: readonly string[] = []): readonly string[] => [...earlier, text];
+
+/** A time for a progress line, in which fractions of a second would only flicker. */
+export const roughTimeText = (ms: number): string =>
+  ms < 59_500 ? `${Math.round(ms / 1_000)} s` : durationText(Math.max(ms, 60_000));
+
+/** Prints a line to standard error, in place of the progress that a terminal may show. */
+export function printOverProgress(line: string): void {
+  if (process.stderr.isTTY) eraseLine(process.stderr);
+  process.stderr.write(`${line}\n`);
+}
 
 /** Some CI systems end a job that prints nothing for ten minutes. */
 const lineEveryMs = 30_000;

@@ -7,6 +7,7 @@ import { join } from "node:path";
 import { withAbortSignal } from "../../reports/host/abort-signal.ts";
 import { Progress } from "../../reports/host/command.ts";
 import { exitCodes, UsageError } from "../../reports/host/exit-code.ts";
+import { secondsText } from "../../reports/host/html.ts";
 import { requireWritableDirectory } from "../../reports/host/output.ts";
 import type { DirectoryNode } from "../../scenarios/disk/file-tree.ts";
 import { type AnyPlan, isGuestPlan } from "../../scenarios/plan/any-plan.ts";
@@ -136,9 +137,11 @@ async function followTrace(task: TraceTask): Promise<number> {
   });
   if (trace !== undefined) return printTrace(trace);
   printTrace({ parts: [{ events: slowRuns.lines.slice(-(task.eventsMax ?? Infinity)).map(traceLineOf) }] });
-  const activity = slowRuns.activity();
+  const { atMs } = slowRuns;
   progress.print([
-    activity === undefined ? "interrupted" : `interrupted while ${activity}; only the log lines so far are printed`,
+    atMs === undefined
+      ? "interrupted"
+      : `interrupted at ${secondsText(atMs)} of simulated time; only the log lines so far are printed`,
   ]);
   return exitCodes.interrupted;
 }

@@ -1,7 +1,8 @@
 /*
- * The last line of `.ci/run` counts the tests of all its parts.
+ * The last line of `.ci/run` counts the tests of all its parts. All workflows use the same actions.
  */
 import { spawnSync } from "node:child_process";
+import { globSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { root } from "./sources.ts";
@@ -35,4 +36,15 @@ test("the end of CI's output names each failure and its part", () => {
     "failed: exit code 2",
     "12 passed, 2 failed, 1 skipped",
   ]);
+});
+
+test("the workflows, the manifests, init --ci and the manual name one version of each action of GitHub", () => {
+  const paths = globSync(
+    [".github/workflows/*", "sim/campaign/manifests/**/github.yaml", "reports/cli/init/pipeline.ts", "docs/**/*.md"],
+    { cwd: root },
+  );
+  const uses = paths.flatMap((path) => readFileSync(join(root, path), "utf8").match(/actions\/[a-z/-]+@v\d+/g) ?? []);
+  const byAction = Map.groupBy(new Set(uses), (use) => use.replace(/@.*/, ""));
+  expect(byAction.has("actions/checkout")).toBe(true);
+  expect([...byAction.values()].filter((versions) => versions.length > 1)).toEqual([]);
 });

@@ -198,9 +198,10 @@ function choosePlans({
     });
     if (shard !== undefined) requireRunsInShard(plans.length, flags);
     const states: ClusterState[] = [];
+    const { jobs = 1 } = flags;
     return {
       plans,
-      stages: [plannedDrills(plans, options, flags.jobs ?? 1, states)],
+      stages: [plannedDrills(plans, options, { jobs, showsFaults: jobs === 1 || plans.length === 1, states })],
       view: () => linesOfCluster(...states),
     };
   };

@@ -1,8 +1,11 @@
 /*
  * The stages of a campaign on real processes: given plans, or a search.
  */
+
 import { availableParallelism } from "node:os";
 import type { Search, Stage } from "../../../reports/campaign/world.ts";
+import { showDrillFaults } from "../../../reports/explain/live-faults.ts";
+import { printOverProgress } from "../../../reports/host/command.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 import type { ClusterState } from "../../../scenarios/verdict/run-result.ts";
 import { OptionError, RecurringError } from "../../cluster/cluster-error.ts";
@@ -10,23 +13,30 @@ import { type DrillOptions, drillOne, noteIfCutOff } from "../../drill/record/dr
 import { drilledWorld } from "./drilled-world.ts";
 import type { SearchLoad } from "./summary.ts";
 
+interface PlannedOptions {
+  /** The number of plans that start together. The next ones start when all of them have ended. */
+  readonly jobs: number;
+  /** Whether each fault gets a line when it happens. The lines do not name their run. */
+  readonly showsFaults?: boolean;
+  /** Receives the state of an operator's cluster after each run. */
+  readonly states?: ClusterState[];
+}
+
 /**
  * Runs the plans and keeps the directory of each. The stage ends with a ClusterError if members cannot be started or reached.
- *
- * @param jobs the number of plans that start together. The next ones start when all of them have ended.
- * @param states receives the state of an operator's cluster after each run
  */
 export const plannedDrills = (
   plans: readonly Plan[],
   options: DrillOptions,
-  jobs: number,
-  states: ClusterState[] = [],
+  { jobs, showsFaults = false, states = [] }: PlannedOptions,
 ): Stage<Plan> => ({
   world: drilledWorld(options),
   extent: plans.length,
   async run(sink) {
     for (let first = 0; first < plans.length && !sink.isOver(); first += jobs) {
-      const started = plans.slice(first, first + jobs).map((plan) => drillOne(plan, options));
+      const started = plans
+        .slice(first, first + jobs)
+        .map((plan) => drillOne(plan, options, showsFaults ? showDrillFaults(plan, printOverProgress) : undefined));
       const ended = Promise.allSettled(started);
       const failures: unknown[] = [];
       for (const drill of started) {
@@ -78,7 +88,9 @@ export const searchedDrills = (search: DrillSearch, options: DrillOptions): Stag
 
     /** @param onFinalReads undefined for a repeat */
     const runOne = async (plan: Plan, onFinalReads?: () => void): Promise<void> => {
-      const finished = await drillOne(plan, { ...options, signal }, onFinalReads);
+      const finished = await drillOne(plan, { ...options, signal }, (event) => {
+        if (event.type === "phase" && event.phase === "final") onFinalReads?.();
+      });
       const { run, failure } = finished;
       if (run.verdict !== "violated" && noteIfCutOff(finished, options)) return;
       if (signal.aborted && run.verdict !== "violated") return void (await finished.discard(run));

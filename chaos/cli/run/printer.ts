@@ -100,6 +100,8 @@ export class RunPrinter {
     this.#note(`world    ${world}, ${this.#flags.target}${firstSeed === undefined ? "" : `, from seed ${firstSeed}`}`);
   }
 
+  readonly printFault = (line: string): void => this.#note(line);
+
   /** The calls and watches that the explanation of a failure will mark. */
   readonly marksOf = marksOf;
 
@@ -215,7 +217,7 @@ export class RunPrinter {
   }
 
   #showProgress(): void {
-    this.#progress.show(`${this.#activity}, after ${amountText(this.#counted.length, "run")}`, true);
+    this.#progress.show(`${this.#activity}, ${amountText(this.#counted.length, "run")} done`, true);
   }
 }
 

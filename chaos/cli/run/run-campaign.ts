@@ -107,13 +107,19 @@ function shrink(campaign: Campaign<undefined>, task: Task, parts: CommandCampaig
 async function runTask(
   campaign: Campaign<undefined>,
   task: Task,
-  { job, runner, pool, scratch, signal }: CommandCampaign,
+  { job, runner, pool, printer, scratch, signal }: CommandCampaign,
   endMs = Number.POSITIVE_INFINITY,
 ): Promise<void> {
+  // The lines of faults do not name their run, and shrinking would repeat them many times.
+  const printFault = pool.isParallel || Number.isFinite(endMs) ? undefined : printer.printFault;
   for (const pending of campaign.runsOf(task)) {
     signal.throwIfAborted();
     if (performance.now() >= endMs) return;
-    const result = await runner({ ...pending.request, job, probes: pool.needsProbe, directory: scratch }, signal);
+    const result = await runner(
+      { ...pending.request, job, probes: pool.needsProbe, directory: scratch },
+      signal,
+      printFault,
+    );
     pool.learn(result.shares);
     const obstacle = obstacleOf(result);
     if (signal.aborted || obstacle !== undefined) {

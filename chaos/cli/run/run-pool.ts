@@ -16,6 +16,8 @@ export type PooledRun = () => Promise<void>;
 export class RunPool {
   /** True: runs have overlapped, although the user has not asked for it. */
   hasOverlapped = false;
+  /** Whether the present runs may overlap. */
+  isParallel = false;
   readonly #options: PoolOptions;
   readonly #ended = new AbortController();
   /** Undefined before the end of the first run. */
@@ -68,6 +70,7 @@ export class RunPool {
   }
 
   async #work(runs: readonly PooledRun[], jobs: number): Promise<void> {
+    this.isParallel = jobs > 1 && runs.length > 1;
     const waiting = runs.values();
     const errors: unknown[] = [];
     const work = async (): Promise<void> => {

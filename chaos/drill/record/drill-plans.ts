@@ -102,10 +102,14 @@ function asOutputError(out: string, error: unknown): unknown {
 /**
  * Runs one plan in a run directory of its own.
  *
- * @param onFinalReads called when the load and the faults are over
+ * @param onEvent receives each event of the history when it happens
  * @throws OutputError, as do the methods of the result
  */
-export async function drillOne(plan: Plan, options: DrillOptions, onFinalReads?: () => void): Promise<DrilledRun> {
+export async function drillOne(
+  plan: Plan,
+  options: DrillOptions,
+  onEvent?: (event: HistoryEvent) => void,
+): Promise<DrilledRun> {
   const { target, machine, out, signal } = options;
   const name = fileNameOf(
     `${plan.scenario}-${plan.seed}-${masked(target.shortName ?? target.name)}${networkSuffix(machine)}`,
@@ -134,7 +138,7 @@ export async function drillOne(plan: Plan, options: DrillOptions, onFinalReads?:
       random: seededRandom(`${plan.seed}/world`),
       sink: (event) => {
         record(() => history.append(maskedFor(plan, event)));
-        if (event.type === "phase" && event.phase === "final") onFinalReads?.();
+        onEvent?.(event);
       },
       logFileOf: (member) => directory.memberLog(member),
       directory: directory.path,

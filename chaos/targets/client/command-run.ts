@@ -103,6 +103,11 @@ export class CommandRun {
     });
   }
 
+  /** The faults that have begun so far. */
+  get madeFaults(): FaultDriver["made"] {
+    return this.#faults.made;
+  }
+
   /** Resolves when no process is left. */
   async run(): Promise<void> {
     const { signal } = this.#trial;

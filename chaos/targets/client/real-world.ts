@@ -5,6 +5,7 @@
 
 import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { join } from "node:path";
+import type { HistoryEvent } from "../../../scenarios/history/history.ts";
 import type { Fault } from "../../../scenarios/plan/faults/faults.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 import { MisuseError } from "../../../scenarios/targets/client/misuse.ts";
@@ -31,7 +32,12 @@ export interface RealCluster extends ProgramCluster {
 type Body = (cluster: RealCluster) => Promise<boolean>;
 
 /** Starts the members, calls `body`, heals the cluster, and checks the history. */
-export type RealWorld = (plan: Plan, faults: readonly Fault[], body: Body) => Promise<RunResult>;
+export type RealWorld = (
+  plan: Plan,
+  faults: readonly Fault[],
+  body: Body,
+  onEvent?: (event: HistoryEvent) => void,
+) => Promise<RunResult>;
 
 export function discardLogs({ memberLogs }: RunResult): void {
   if (memberLogs !== undefined) rmSync(memberLogs, { recursive: true, force: true });
@@ -59,7 +65,7 @@ export async function realWorld(options: RealOptions): Promise<RealWorld> {
   const refusal = whyFaultsAreRefused(options, (fault) => whyNotPossible(fault, machine.capabilities));
   if (refusal !== undefined) throw new MisuseError(refusal);
   mkdirSync(options.out, { recursive: true });
-  return async (plan, prologueFaults, body) => {
+  return async (plan, prologueFaults, body, onEvent) => {
     const logs = mkdtempSync(join(options.out, "members-"));
     let hasReturned = false;
     const run = await runDrill({
@@ -67,7 +73,7 @@ export async function realWorld(options: RealOptions): Promise<RealWorld> {
       plan,
       target,
       random: seededRandom(String(plan.seed)),
-      sink: () => {},
+      sink: (event) => onEvent?.(event),
       logFileOf: (member) => join(logs, `${member}.log`),
       signal: options.signal ?? new AbortController().signal,
       prologueFaults,

@@ -39,6 +39,16 @@ export function faultSteps(
   });
 }
 
+/** Describes a fault or a repair while the run goes on. @param fault undefined for a repair */
+export function programEventText(event: FaultEvent, fault: MadeFault["fault"] | undefined): string {
+  const { fault: name, detail } = event;
+  if (name === "reconnect") return `${detail} reaches all members again`;
+  if (name === "speedUpClient") return `the messages of ${detail} are no longer delayed`;
+  if (name === "restartProcess" || name === "resumeProcess")
+    return programFaultText({ fault: name, process: detail }, event);
+  return fault === undefined ? faultText(event) : programFaultText(fault, event);
+}
+
 function selectionText(fault: MadeFault["fault"]): string {
   const [field, target] =
     "client" in fault ? ["client", fault.client] : "process" in fault ? ["process", fault.process] : [];

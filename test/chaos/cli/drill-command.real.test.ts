@@ -12,7 +12,7 @@ import { builtProgram } from "../../kit/build.ts";
 import { printedBy } from "../../kit/printed.ts";
 import { waitUntil } from "../../kit/wait-until.ts";
 import { whyNoStockEtcd } from "../cluster/stock-etcd.ts";
-import { runIn } from "../drill/drill-plan.ts";
+import { drillPlanOf, runIn } from "../drill/drill-plan.ts";
 import {
   begin,
   createFolders,
@@ -75,6 +75,23 @@ test("a drill kills and restarts a member, holds, and writes its page", async ()
   );
   expect(readFileSync(join(run, "report.html"), "utf8")).toContain("steady");
   nothingIsLeft();
+});
+
+test("a drill shows a fault and its repair on standard error while it still runs", async () => {
+  const plan = drillPlanOf([at(200).kill("n1"), at(250).restart("n1")], 240_000, 1);
+  const running = begin(drillCommand("--plan", planFile(plan), "--out", join(directory, "out")));
+  let shown = "";
+  running.child.stderr?.on("data", (bytes) => {
+    shown += bytes;
+  });
+  await waitUntil(
+    () => shown.includes("started again\n"),
+    () => `the line of the restart in ${shown}`,
+  );
+  expect(running.child.exitCode).toBeNull();
+  running.child.kill("SIGINT");
+  expect(shown.match(/(?<=^ +\d+\.\d s {2}).*/gm)).toEqual(["n1 is killed", "n1 is started again"]);
+  expect(await running.ended).toMatchObject({ code: 130, stdout: expect.not.stringContaining("is started again") });
 });
 
 test("--probe lists each supported fault and starts no member", async () => {

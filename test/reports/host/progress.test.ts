@@ -1,6 +1,6 @@
-import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { afterEach, beforeEach, expect, onTestFinished, test, vi } from "vitest";
 import { progressText } from "../../../reports/campaign/campaign.ts";
-import { Progress } from "../../../reports/host/command.ts";
+import { Progress, printOverProgress } from "../../../reports/host/command.ts";
 import { catchOutput, type Printed } from "../../kit/printed.ts";
 
 let printed: Printed;
@@ -32,8 +32,8 @@ test("the time left falls during a long run", () => {
     return progressText({ ms: Infinity, runs: 3 }, { ms, runs: 1, lastEndMs: 20_000 }, counts, undefined, undefined);
   };
   expect([20_000, 35_000, 61_000].map(textAt)).toEqual([
-    "1 of 3 runs, 0 failed, about 40.0 s left",
-    "1 of 3 runs, 0 failed, about 25.0 s left",
+    "1 of 3 runs, 0 failed, about 40 s left",
+    "1 of 3 runs, 0 failed, about 25 s left",
     "1 of 3 runs, 0 failed, after 1 m 01 s",
   ]);
 });
@@ -43,4 +43,13 @@ test("the time left leaves out the start of a search", () => {
   expect(
     progressText({ ms: Infinity, runs: 30 }, spent, { done: 3, failed: 0, undecided: 0 }, undefined, undefined),
   ).toBe("3 of 30 runs, 0 failed, about 18 m 00 s left");
+});
+
+test("on a terminal, a line erases the progress before it appears", () => {
+  const { isTTY } = process.stderr;
+  process.stderr.isTTY = true;
+  onTestFinished(() => void Object.assign(process.stderr, { isTTY }));
+  new Progress().show("1 of 2 runs", true);
+  printOverProgress("n2 is killed");
+  expect(printed.stderr.split("\r\x1b[2K")).toEqual(["", "1 of 2 runs", "n2 is killed\n"]);
 });

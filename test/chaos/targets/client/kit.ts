@@ -13,15 +13,22 @@ export const node = process.execPath;
 /** The limits of etcdctl are too short for a busy machine. */
 const patience = { ETCDCTL_DIAL_TIMEOUT: "4m", ETCDCTL_COMMAND_TIMEOUT: "4m" };
 
+const faultLine = /^ *\d+\.\d s {2}.*\n/gm;
+
 export function start(options: readonly string[], command: readonly string[], env: NodeJS.ProcessEnv = {}) {
   const cwd = temporaryFolder(programs);
   const args = [builtProgram, "run", "--out", "out", "--wait-s", "200", ...options, "--", ...command];
-  let finish: (ended: { code: unknown; stdout: string; stderr: string }) => void;
+  let finish: (ended: { code: unknown; stdout: string; stderr: string; shownFaults: readonly string[] }) => void;
   const ended = new Promise<Parameters<typeof finish>[0]>((resolve) => {
     finish = resolve;
   });
   const child = execFile(node, args, { cwd, env: { ...process.env, ...patience, ...env } }, (error, stdout, stderr) =>
-    finish({ code: error?.code ?? 0, stdout, stderr: stderr.replace(/^(?:world|tested) .*\n/gm, "") }),
+    finish({
+      code: error?.code ?? 0,
+      stdout,
+      stderr: stderr.replace(/^(?:world|tested) .*\n/gm, "").replace(faultLine, ""),
+      shownFaults: stderr.match(faultLine) ?? [],
+    }),
   );
   const pids = (): number[] =>
     existsSync(join(cwd, "pids")) ? readFileSync(join(cwd, "pids"), "utf8").trim().split("\n").map(Number) : [];

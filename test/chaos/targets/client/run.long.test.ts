@@ -27,8 +27,9 @@ test("a server behind a shell is killed and started again, its history holds, an
     "--json",
   ];
   const { ended, pids, cwd } = start(options, ["sh", "-c", `'${node}' server.mjs pids; true`]);
-  const { code, stdout, stderr } = await ended;
+  const { code, stdout, stderr, shownFaults } = await ended;
   expect({ code, stderr }).toEqual({ code: 0, stderr: "" });
+  expect(shownFaults.join("")).toMatch(/instance 1 is killed and is down\n.*instance 1 starts again\n/s);
   const { verdict, faults } = JSON.parse(stdout);
   expect(verdict).toBe("holds");
   for (const fault of ["killProcess", "restartProcess"]) {

@@ -114,6 +114,7 @@ test.each([
   expect(result).toMatchObject({ code, stderr: expect.stringMatching(message) });
   expect(JSON.parse(result.stdout)).toMatchObject({ verdict: "unknown" });
   expect(result.stderr).toMatch(/^faults supported .*: kill, pause.*\n(?! )/m);
+  expect(result.stderr).toMatch(/^ +[\d.]+ s {2}n1 is killed\n +[\d.]+ s {2}n1 is started again\n/m);
 });
 
 test("a search ends at a failure of its file, and does not hold", async () => {
