@@ -5,7 +5,7 @@
  */
 import { opText } from "../history/operation-text.ts";
 import { mayWrite, type Op } from "../history/operations.ts";
-import { quoteValue } from "../workloads/texts.ts";
+import { foundText } from "../workloads/texts.ts";
 import type { Decision } from "./order/linearizable.ts";
 import type { Proof, ReplacedRead } from "./replaced-reads.ts";
 import type { Violation } from "./verdict.ts";
@@ -23,7 +23,8 @@ export function violationOfReplacedRead(found: ReplacedRead, decide: DecideKey):
   for (const suspect of candidates.toReversed()) {
     const [proof] = decide((it) => it === suspect).violations;
     if (proof === undefined) continue;
-    return violationOf(`${resultText(suspect)}, but ${proof.text}`, [...proof.calls, suspect.id], [suspect]);
+    const violation = violationOf(`${resultText(suspect)}, but ${proof.text}`, [...proof.calls, suspect.id], [suspect]);
+    return proof.wrongAnswer?.call === suspect.id ? { ...violation, wrongAnswer: proof.wrongAnswer } : violation;
   }
   return ofDisagreement(found, calls, decide);
 }
@@ -35,7 +36,14 @@ function ofOverwrittenValue({ read, value, writer, newest }: ReplacedRead, overw
       : `, which call ${writer.id} wrote${timeText(writer.outcome === "ok" ? writer.retMs : writer.callMs, read)}`;
   const change = overwrite.value === undefined ? "deleted the key" : value === undefined ? "created it" : "replaced it";
   const proof = `${opText(overwrite.op)} had ${change}, and was acknowledged${timeText(overwrite.op.retMs, read)}`;
-  return violationOf(`${resultText(read)}${written}; ${proof}`, idsOf([writer, overwrite.op, newest.op, read]), [read]);
+  return {
+    ...violationOf(`${resultText(read)}${written}; ${proof}`, idsOf([writer, overwrite.op, newest.op, read]), [read]),
+    wrongAnswer: {
+      call: read.id,
+      expected: `${foundText(newest.value)}, or a newer value`,
+      received: foundText(value),
+    },
+  };
 }
 
 function ofDisagreement({ read, writer, newest }: ReplacedRead, calls: readonly Op[], decide: DecideKey): Violation {
@@ -66,7 +74,7 @@ function resultText(op: Op): string {
   const when = timeText(op.retMs, op);
   if (op.answer?.op !== "range") return `${opText(op)} was acknowledged${when}`;
   const [found] = op.answer.kvs;
-  return `${opText(op)} returned ${found === undefined ? "no such key" : quoteValue(found.value)}${when}`;
+  return `${opText(op)} returned ${foundText(found?.value)}${when}`;
 }
 
 /** Some formats record no times. */

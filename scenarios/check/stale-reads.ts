@@ -77,6 +77,7 @@ function checkRead(store: ReplayStore, latest: readonly (Op | undefined)[], read
     rule: "serializable-state",
     text: `${opText(read)} reports revision ${revision}: expected ${expected}, got ${actual}`,
     calls: [read.id],
+    wrongAnswer: { call: read.id, expected, received: actual },
     watches: [],
   };
 }

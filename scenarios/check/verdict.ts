@@ -26,7 +26,7 @@ export interface BrokenRule {
 }
 
 /** A broken rule with its evidence, small enough to verify by hand. */
-export interface Violation extends BrokenRule, Pick<Anomaly, "cycle" | "argument" | "levels"> {
+export interface Violation extends BrokenRule, Pick<Anomaly, "cycle" | "argument" | "levels" | "wrongAnswer"> {
   /** Ids of the calls and watches involved, in the order of the history. */
   readonly calls: readonly number[];
   readonly watches: readonly number[];

@@ -35,6 +35,17 @@ export const cutJson = (text: string): string => (text.length > shownMax ? `${te
 
 export const shownJson = (value: unknown): string => cutJson(jsonText(value));
 
+/** As {@link cutJson}. Long texts also lose their common beginning, so that their first difference stays visible. */
+export function shownTogether(texts: readonly string[]): string[] {
+  const [first = "", second = ""] = texts;
+  let same = 0;
+  while (same < first.length && first[same] === second[same]) same++;
+  const isVisible = same < shownMax - excerptLength || texts.every(({ length }) => length <= shownMax);
+  const from = same - excerptLength;
+  const common = first.slice(0, first.slice(from, same).indexOf(",") + from + 1);
+  return texts.map((text) => cutJson(isVisible || !text.startsWith(common) ? text : `…${text.slice(common.length)}`));
+}
+
 interface Named {
   readonly name: string;
   readonly value: unknown;

@@ -62,15 +62,19 @@ export const checksumText = (whole: string): string =>
 export const looksAlike = (one: string, other: string): boolean =>
   one.replace(/ #[\da-f]{4}$/, "") === other.replace(/ #[\da-f]{4}$/, "");
 
-/** As {@link quoteBytes}, with the checksum of a value that it cuts. */
+/** As {@link quoteBytes}, with the checksum of a key or a value that it cuts. */
 export const quoteValue = (bytes: string, shownMax = 64): string =>
   quoteBytes(bytes, shownMax) + (bytes.length > shownMax ? checksumText(bytes) : "");
+
+/** The answer to a read of one key. */
+export const foundText = (value: string | undefined): string =>
+  value === undefined ? "no such key" : quoteValue(value);
 
 /** As {@link quoteBytes}, without a cut. Keys often differ only at their end. */
 export const quoteKey = (bytes: string): string => quoteBytes(bytes, Number.POSITIVE_INFINITY);
 
-/** As {@link quoteBytes}, for a string of JavaScript. */
-export const quoteText = (text: string): string => quoteBytes(utf8Of(text));
+/** As {@link quoteValue}, for a string of JavaScript. */
+export const quoteText = (text: string): string => quoteValue(utf8Of(text));
 
 /** Quotes a value. If the other value would look the same, it adds the part in which they differ. */
 export function valueBeside(value: string, other: string, quote: (bytes: string) => string = quoteBytes): string {

@@ -4,6 +4,7 @@
  */
 import type { Random } from "../../core/index.ts";
 import type { Fields } from "../shape.ts";
+import type { WrongAnswer } from "./wrong-answer.ts";
 
 export type Awaitable<Value> = Value | PromiseLike<Value>;
 
@@ -74,6 +75,8 @@ export interface Anomaly {
   readonly rule: string;
   readonly text: string;
   readonly calls: readonly number[];
+  /** Absent if no single call is to blame. */
+  readonly wrongAnswer?: WrongAnswer | undefined;
   /** The part of the store file that is broken. */
   readonly place?: string;
   readonly cycle?: readonly CycleStep[];

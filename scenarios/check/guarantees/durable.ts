@@ -17,7 +17,7 @@ import {
   type Step,
 } from "../../history/operations.ts";
 import { ranOnNodes } from "../../history/tested.ts";
-import { quoteKey, quoteValue } from "../../workloads/texts.ts";
+import { foundText, quoteKey, quoteValue } from "../../workloads/texts.ts";
 import type { CheckContext } from "../context.ts";
 import type { CheckResult, Violation } from "../verdict.ts";
 import { resultOfLostWrites } from "./lost-writes.ts";
@@ -81,6 +81,11 @@ function lostWrite(history: CompactHistory, key: number, write: LastWrite, read:
     revision,
     calls,
     watches: [],
+    wrongAnswer: {
+      call: read.op.id,
+      expected: `${write.keptValue ? "the change" : foundText(write.value)} of revision ${revision}, or a newer value`,
+      received: `${kvText(shown)} at revision ${read.op.revision}`,
+    },
   });
   if (read.op.revision < revision) return lost(`an older state with ${kvText(shown)}`);
   if (shown !== undefined) {

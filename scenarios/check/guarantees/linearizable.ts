@@ -57,7 +57,14 @@ function besideOldValues(context: CheckContext, first: Violation): Findings {
     const violation = violationOfReplacedRead(it, deciderOfKey(context, it.read.step.low));
     const order = violation.suspects?.every((id) => first.calls.includes(id)) ? first.order : undefined;
     const remark = it.overwrite === undefined ? "" : remarkOnCrashes(context.history, it);
-    return { ...violation, text: `${violation.text}${remark}`, ...(order && { order }) };
+    // The search knows each value that was legal.
+    const { wrongAnswer } = first.wrongAnswer?.call === violation.wrongAnswer?.call ? first : violation;
+    return {
+      ...violation,
+      text: `${violation.text}${remark}`,
+      ...(order && { order }),
+      ...(wrongAnswer && { wrongAnswer }),
+    };
   });
   // One wrong read can contradict many right ones.
   const distinct = stale.filter((it) => it === stale.find(({ calls }) => calls.at(-1) === it.calls.at(-1)));

@@ -6,6 +6,7 @@
 import { opText } from "../../history/operation-text.ts";
 import type { CompactHistory, Op } from "../../history/operations.ts";
 import type { RegisterWrites } from "../../workloads/registers/writes.ts";
+import { foundText } from "../../workloads/texts.ts";
 import type { Violation } from "../verdict.ts";
 
 interface Read {
@@ -39,6 +40,11 @@ export function readsGoingBack({ ops }: CompactHistory, writes: RegisterWrites):
     }
     const text = `${opText(op)} returns an older value than ${opText(newer.op)} before it, on the same connection`;
     const written = [value, newer.value].flatMap((each) => (each && writes.writerOf(source.key, each)?.id) || []);
-    return [{ rule: "read-goes-back", text, calls: [...written, newer.op.id, op.id], watches: [] }];
+    const wrongAnswer = {
+      call: op.id,
+      expected: `${foundText(newer.value)}, or a newer value`,
+      received: foundText(value),
+    };
+    return [{ rule: "read-goes-back", text, calls: [...written, newer.op.id, op.id], watches: [], wrongAnswer }];
   });
 }

@@ -32,7 +32,8 @@ export function checkStaleValues(history: CompactHistory): CheckResult {
     const calledAt = writes.writerOf(source.key, value)?.call;
     if (calledAt !== undefined && calledAt < op.ret) return [];
     const text = `${opText(op)} returns ${quoteValue(value)}, which no earlier call can have written`;
-    return [violationBy("unwritten-value", text, op)];
+    const wrongAnswer = { call: op.id, expected: "a value that a client has written", received: quoteValue(value) };
+    return [{ ...violationBy("unwritten-value", text, op), wrongAnswer }];
   });
   return resultOf(
     "serializable",

@@ -8,15 +8,18 @@
 import { counted } from "../../../core/text.ts";
 import { never } from "../../history/operations.ts";
 import { type EdnValue, nil } from "../../history/text/edn-values.ts";
+import type { RelatedCall } from "../../workloads/wrong-answer.ts";
 import { type CheckResult, lackingResult, resultOf, type Violation } from "../verdict.ts";
 import type { JepsenCalls } from "./calls.ts";
 import { readTestOf } from "./workload.ts";
 
-/** The calls on one set, without failed adds and unanswered reads. */
+/** The calls on one set, without unanswered reads. */
 interface SetHistory {
   readonly name: string;
   readonly adds: readonly number[];
   readonly reads: readonly number[];
+  /** The failed adds. */
+  readonly failed: readonly number[];
 }
 
 export function checkSets(calls: JepsenCalls, isEventual: boolean): CheckResult {
@@ -50,11 +53,21 @@ function setsOf(calls: JepsenCalls): SetHistory[] {
   return Array.from(calls.byKey, ([key, group]) => ({
     name: key === nil ? "the set" : `set ${calls.values.text(key)}`,
     adds: group.filter((index) => !isRead(index) && calls.outcome(index) !== "fail"),
+    failed: group.filter((index) => !isRead(index) && calls.outcome(index) === "fail"),
     reads: group.filter((index) => isRead(index) && calls.outcome(index) === "ok"),
   }));
 }
 
 const elementsOf = (calls: JepsenCalls, read: number): Int32Array => calls.values.itemsOf(calls.answer(read));
+
+/** Finds the last adds of an element. A set without a violation needs no index. */
+function addFinder(calls: JepsenCalls, adds: readonly number[]): (element: EdnValue) => RelatedCall[] {
+  let byElement: Map<EdnValue, number[]> | undefined;
+  return (element) => {
+    byElement ??= Map.groupBy(adds, (add) => calls.written(add));
+    return (byElement.get(element) ?? []).slice(-2).map((add) => ({ call: calls.id(add) }));
+  };
+}
 
 /** One violation for each element. It is lost if the last read lacks it, and stale if only earlier reads do. */
 function missingElements(calls: JepsenCalls, { name, adds, reads }: SetHistory, isEventual: boolean): Violation[] {
@@ -67,6 +80,7 @@ function missingElements(calls: JepsenCalls, { name, adds, reads }: SetHistory, 
   for (const read of reads)
     for (const element of elementsOf(calls, read)) if (knownBy.has(element)) learn(element, read);
   const violations: Violation[] = [];
+  const addsOf = addFinder(calls, adds);
   const fresh = reads.filter((read) => !isEventual || read === reads.at(-1) || calls.finals.has(read));
   for (const read of fresh.toReversed()) {
     const present = new Set(elementsOf(calls, read));
@@ -80,6 +94,12 @@ function missingElements(calls: JepsenCalls, { name, adds, reads }: SetHistory, 
         text: `the ${isLast ? "last " : ""}read of ${name} (${calls.place(read)}) lacks ${calls.values.text(element)}, which the ${calls.name(proof)} in ${calls.place(proof)} had confirmed`,
         calls: [calls.id(proof), calls.id(read)],
         watches: [],
+        wrongAnswer: {
+          call: calls.id(read),
+          expected: `a set with ${calls.values.text(element)}`,
+          received: `${counted(present.size, "element")} without it`,
+          related: addsOf(element),
+        },
       });
     });
   }
@@ -87,7 +107,8 @@ function missingElements(calls: JepsenCalls, { name, adds, reads }: SetHistory, 
 }
 
 /** One violation for each element. */
-function extraElements(calls: JepsenCalls, { name, adds, reads }: SetHistory): Violation[] {
+function extraElements(calls: JepsenCalls, { name, adds, failed, reads }: SetHistory): Violation[] {
+  const addsOf = addFinder(calls, [...failed, ...adds]);
   const firstCalls = new Map<EdnValue, number>();
   const addedAgain = new Set<EdnValue>();
   for (const add of adds) {
@@ -98,7 +119,14 @@ function extraElements(calls: JepsenCalls, { name, adds, reads }: SetHistory): V
   const report = (read: number, element: EdnValue, rule: string, what: string): void => {
     if (violations.has(element)) return;
     const text = `the read of ${name} (${calls.place(read)}) contains ${calls.values.text(element)}${what}`;
-    violations.set(element, { rule, text, calls: [calls.id(read)], watches: [] });
+    const [shown, isTwice] = [calls.values.text(element), rule === "set-duplicate"];
+    const wrongAnswer = {
+      call: calls.id(read),
+      expected: isTwice ? `${shown} only once` : `a set without ${shown}`,
+      received: `${counted(elementsOf(calls, read).length, "element")} with ${shown}${isTwice ? " twice" : ""}`,
+      related: addsOf(element),
+    };
+    violations.set(element, { rule, text, calls: [calls.id(read)], watches: [], wrongAnswer });
   };
   for (const read of reads) {
     let previous: EdnValue | undefined;

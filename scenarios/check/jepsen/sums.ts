@@ -6,7 +6,8 @@
 import { counted } from "../../../core/text.ts";
 import { never } from "../../history/operations.ts";
 import { type EdnValue, nil } from "../../history/text/edn-values.ts";
-import { type CheckResult, lackingResult, resultOf, unknownResult, type Violation } from "../verdict.ts";
+import { overlapRemark, type RelatedCall } from "../../workloads/wrong-answer.ts";
+import { type CheckResult, lackingResult, resultOf, unknownResult, type Violation, violationsMax } from "../verdict.ts";
 import type { JepsenCalls } from "./calls.ts";
 import { isSubsetSum } from "./subset-sum.ts";
 
@@ -126,7 +127,12 @@ function checkReads(calls: JepsenCalls, initial: bigint, isEventual: boolean): C
         undecided ??= `${returns}, and the ${open.length} adds that it may include have too many sums to try; add smaller amounts`;
       else if (!isPossible) {
         const text = `${returns}, but the acknowledged adds give ${certain}, and no choice of the other adds gives the difference of ${rest}`;
-        violations.push({ rule: "counter-sum", text, calls: [calls.id(read)], watches: [] });
+        const expected = `${certain}, plus the sum of some of the ${open.length} other adds`;
+        const related = open
+          .slice(-addsShownMax)
+          .map((add) => ({ call: calls.id(add), remark: "which it may include" }));
+        const wrongAnswer = { call: calls.id(read), expected, received: `${certain + rest}`, related };
+        violations.push({ rule: "counter-sum", text, calls: [calls.id(read)], watches: [], wrongAnswer });
       }
     }
     const answers = new Set(reads.map((read) => amountOf(calls, read)));
@@ -162,6 +168,9 @@ function checkBounds(calls: JepsenCalls, initial: bigint, isEventual: boolean): 
     ];
     const atCall = new Map<number, typeof returned>();
     let hasAdd = false;
+    /** The reads within their bounds, in the order of their returns. */
+    const right: number[] = [];
+    const earlier = violations.length;
     for (const { index, isCall } of events) {
       const amount = amountOf(calls, index);
       if (isRead(calls, index)) followsAdd ||= isCall && hasAdd && fresh.has(index);
@@ -172,13 +181,20 @@ function checkBounds(calls: JepsenCalls, initial: bigint, isEventual: boolean): 
         const { up, down } = atCall.get(index) ?? returned;
         const [least, most] = [initial + up + called.down, initial + down + called.up];
         if (up !== 0n || down !== 0n) judged++;
-        if (least <= amount && amount <= most) continue;
-        const text = `the read of ${of} (${calls.place(index)}) returns ${amount}, but the adds allow only ${least === most ? least : `${least} to ${most}`}`;
+        if (least <= amount && amount <= most) {
+          right.push(index);
+          continue;
+        }
+        const expected = least === most ? `${least}` : `${least} to ${most}`;
+        const text = `the read of ${of} (${calls.place(index)}) returns ${amount}, but the adds allow only ${expected}`;
+        // A counter stays wrong, so only its first wrong read shows when it went wrong.
+        const related = violations.length === earlier ? callsSinceRightRead(calls, group, right, index) : [];
         violations.push({
           rule: amount < least ? "counter-low" : "counter-high",
           text,
           calls: [calls.id(index)],
           watches: [],
+          wrongAnswer: { call: calls.id(index), expected, received: `${amount}`, related },
         });
       }
     }
@@ -198,6 +214,28 @@ function checkBounds(calls: JepsenCalls, initial: bigint, isEventual: boolean): 
     judged,
     `${counted(judged, isEventual ? "final read" : "read")} ${judged === 1 ? "lies" : "lie"} within the bounds that the adds allow`,
   );
+}
+
+const addsShownMax = 6;
+
+/** The last right read before a wrong one, and the last adds that can lie between them. */
+function callsSinceRightRead(
+  calls: JepsenCalls,
+  group: readonly number[],
+  right: readonly number[],
+  wrong: number,
+): RelatedCall[] {
+  const last = right.findLast((read) => calls.ret(read) < calls.call(wrong));
+  const since = last === undefined ? -1 : calls.call(last);
+  const adds = group
+    .filter((it) => !isRead(calls, it) && calls.call(it) < calls.ret(wrong))
+    .filter((it) => (calls.outcome(it) === "ok" ? calls.ret(it) : calls.call(it)) > since);
+  const more = adds.length - addsShownMax;
+  const remark = `the last right answer${more > 0 ? `; the steps leave out the next ${counted(more, "add")}` : ""}`;
+  return [
+    ...(last === undefined ? [] : [{ call: calls.id(last), remark }]),
+    ...adds.slice(-addsShownMax).map((add) => ({ call: calls.id(add) })),
+  ];
 }
 
 interface BankOptions {
@@ -259,6 +297,21 @@ function wrongReadsOf(
   const violations: Violation[] = [];
   const report = (rule: string, text: string, ...shown: readonly BankRead[]) =>
     violations.push({ rule, text, calls: shown.map(({ index }) => calls.id(index)), watches: [] });
+  const reportTotal = (text: string, right: bigint, { index, sum }: BankRead, earlier?: BankRead): void => {
+    const shown = earlier === undefined ? [index] : [earlier.index, index];
+    // A result lists only the first violations.
+    const overlapping = (violations.length < violationsMax ? transfers : []).filter(
+      (it) => calls.outcome(it) === "ok" && calls.call(it) < calls.ret(index) && calls.call(index) < calls.ret(it),
+    );
+    const related = overlapping.slice(-addsShownMax).map((it) => ({ call: calls.id(it), remark: overlapRemark }));
+    const wrongAnswer = {
+      call: calls.id(index),
+      expected: `a total of ${right}`,
+      received: `a total of ${sum}`,
+      related,
+    };
+    violations.push({ rule: "bank-total", text, calls: shown.map((it) => calls.id(it)), watches: [], wrongAnswer });
+  };
   const nameOf = ({ index }: BankRead): string => `the read in ${calls.place(index)}`;
   const first = reads.find(({ balances }) => balances.length > 0);
   const transferred = transfers.flatMap((index) => accountsOfTransfer(calls, index));
@@ -281,9 +334,9 @@ function wrongReadsOf(
     else {
       if (previous !== undefined && sum !== previous.sum && sum !== total) {
         const text = `the total changes from ${previous.sum} to ${sum} between ${nameOf(previous)} and ${nameOf(read)}`;
-        report("bank-total", text, previous, read);
+        reportTotal(text, total ?? previous.sum, read, previous);
       } else if (total !== undefined && sum !== total)
-        report("bank-total", `${nameOf(read)} has a total of ${sum} instead of ${total}`, read);
+        reportTotal(`${nameOf(read)} has a total of ${sum} instead of ${total}`, total, read);
       previous = read;
     }
     if (negative) {

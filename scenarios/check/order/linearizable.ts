@@ -12,8 +12,16 @@
 
 import { unreachable } from "../../../core/index.ts";
 import { counted } from "../../../core/text.ts";
-import { opText } from "../../history/operation-text.ts";
-import { type CompactHistory, mayWrite, type Op, type Step, type WatchReplyAt } from "../../history/operations.ts";
+import { answerText, opText } from "../../history/operation-text.ts";
+import {
+  answerWrote,
+  type CompactHistory,
+  keepsValue,
+  mayWrite,
+  type Op,
+  type Step,
+  type WatchReplyAt,
+} from "../../history/operations.ts";
 import { quoteKey, quoteValue } from "../../workloads/texts.ts";
 import { explainingStepsMax, type VerdictWord, type Violation } from "../verdict.ts";
 import { otherClient } from "./replay-store.ts";
@@ -204,20 +212,32 @@ function contradictionViolation(history: CompactHistory, found: Contradiction): 
     watches: [],
     revision,
   });
+  const ofPart = op && { wrongAnswer: { call: op.id, expected, received: actual } };
   switch (found.rule) {
     case "real-time":
-      return violation(
-        `${opText(op)} at revision ${op?.revision ?? revision} had returned before ${opText(other)} was called, but the later call reports the older revision ${other?.revision ?? "(none)"}${remarkOnKeys(op, other)}`,
-      );
+      return {
+        ...violation(
+          `${opText(op)} at revision ${op?.revision ?? revision} had returned before ${opText(other)} was called, but the later call reports the older revision ${other?.revision ?? "(none)"}${remarkOnKeys(op, other)}`,
+        ),
+        ...lateAnswerOf(other, op?.revision ?? revision, op),
+      };
     case "wrong-answer":
-      return { ...violation(`${opText(op)} at revision ${revision}: expected ${expected}, got ${actual}`), expected };
+      return {
+        ...violation(`${opText(op)} at revision ${revision}: expected ${expected}, got ${actual}`),
+        expected,
+        ...ofPart,
+      };
     case "wrong-revision":
-      return violation(`${opText(op)}: expected ${expected}, got ${actual}`);
+      return { ...violation(`${opText(op)}: expected ${expected}, got ${actual}`), ...ofPart };
     case "seen-too-early": {
       const observed = `revision ${revision} was observed before ${opText(op)} was called`;
       const isOlder = op?.outcome === "ok" && op.revision < revision;
       const why = isOlder ? `that call reports the older revision ${op.revision}` : "it contains or follows that call";
-      return { ...violation(`${observed}, but ${why}`), watches: observerOf(history, revision, op) };
+      return {
+        ...violation(`${observed}, but ${why}`),
+        watches: observerOf(history, revision, op),
+        ...(isOlder && lateAnswerOf(op, revision)),
+      };
     }
     case "revision-without-author":
       if (op === undefined || other === undefined) return violation(withoutWriter(history, revision));
@@ -227,6 +247,19 @@ function contradictionViolation(history: CompactHistory, found: Contradiction): 
     default:
       return unreachable(found.rule);
   }
+}
+
+/** For a call that reports a revision below one that was known before it began. @param earlier it has shown that revision */
+function lateAnswerOf(late: Op | undefined, revision: number, earlier?: Op): Pick<Violation, "wrongAnswer"> {
+  if (late?.answer === undefined) return {};
+  const isMissed = earlier?.step.kind === "put" && late.step.plain && earlier.step.low === late.step.low;
+  const value = isMissed && !keepsValue(earlier.step) ? `${quoteValue(earlier.step.value)} at ` : "";
+  const expected = answerWrote(late.answer)
+    ? `a revision after ${revision}`
+    : `${value}revision ${revision}, or a later state`;
+  return {
+    wrongAnswer: { call: late.id, expected, received: `${answerText(late.answer)} at revision ${late.revision}` },
+  };
 }
 
 /** The id of a watch that had received the revision before the call; none if only an answer had shown it. */

@@ -4,7 +4,7 @@
  */
 
 import { counted } from "../../../core/text.ts";
-import { quoteText } from "../texts.ts";
+import { itemsText, quoteText } from "../texts.ts";
 import type { Anomaly } from "../workload.ts";
 import { type ListCall, type ListCalls, type ListHistory, type ListRead, listCallsOf } from "./calls.ts";
 
@@ -13,25 +13,29 @@ interface Read extends ListRead {
   readonly appends: readonly ListCall[];
 }
 
+/** What is wrong with a read. */
+interface Mistake {
+  readonly text: string;
+  /** The calls that the read contradicts. */
+  readonly earlier: readonly ListCall[];
+  readonly expected: string;
+  /** The appends of the items that it is about, or an item that no call has appended. */
+  readonly items: readonly (ListCall | string)[];
+}
+
 /** Reports each rule once for each subject, because all later reads repeat a wrong item. */
-type Report = (
-  rule: string,
-  subject: ListCall | string,
-  text: string,
-  earlier: readonly ListCall[],
-  read: ListCall,
-) => void;
+type Report = (rule: string, subject: ListCall | string, read: ListRead, mistake: Mistake) => void;
 
 export function checkLists(history: ListHistory) {
   const found: { readonly read: ListCall; readonly violation: Anomaly }[] = [];
   let judged = 0;
   for (const list of listCallsOf(history).values()) {
     const reported = new Set<string>();
-    const report: Report = (rule, subject, text, earlier, read) => {
+    const report: Report = (rule, subject, read, mistake) => {
       const key = `${rule} ${typeof subject === "string" ? subject : subject.id}`;
       if (reported.has(key)) return;
       reported.add(key);
-      found.push({ read, violation: { rule, text, calls: [...earlier, read].map(({ id }) => id) } });
+      found.push({ read: read.op, violation: anomalyOf(rule, read, mistake) });
     };
     const reads = list.reads.map((read) => checkItems(read, list, report));
     const lastReads = new Map<ListCall, ListCall>();
@@ -54,7 +58,22 @@ export function checkLists(history: ListHistory) {
 }
 
 const readText = (op: ListCall): string => `${op.text()} at ${op.member}`;
-const itemText = ({ request }: ListCall): string => quoteText(request.op === "append" ? request.item : "");
+const itemOf = ({ request }: ListCall): string => (request.op === "append" ? request.item : "");
+const itemText = (append: ListCall): string => quoteText(itemOf(append));
+const orderText = (first: ListCall, second: ListCall): string => `${itemText(first)} before ${itemText(second)}`;
+
+function anomalyOf(rule: string, read: ListRead, { text, earlier, expected, items }: Mistake): Anomaly {
+  const positions = items
+    .map((it) => (typeof it === "string" ? it : itemOf(it)))
+    .flatMap((item) => [read.items.indexOf(item), read.items.lastIndexOf(item)]);
+  const related = items.flatMap((it) => (typeof it === "string" || earlier.includes(it) ? [] : { call: it.id }));
+  const received = itemsText(
+    read.items,
+    positions.filter((at) => at >= 0),
+  );
+  const calls = [...earlier, read.op].map(({ id }) => id);
+  return { rule, text, calls, wrongAnswer: { call: read.op.id, expected, received, related } };
+}
 
 function checkItems(read: ListRead, { appends }: ListCalls, report: Report): Read {
   const { op, items, asked } = read;
@@ -62,7 +81,12 @@ function checkItems(read: ListRead, { appends }: ListCalls, report: Report): Rea
   for (const item of items) {
     const append = appends.get(item);
     const wrong = (rule: string, remark: string, ...earlier: ListCall[]): void =>
-      report(rule, item, `${readText(op)} returns ${quoteText(item)}${remark}`, earlier, op);
+      report(rule, item, read, {
+        text: `${readText(op)} returns ${quoteText(item)}${remark}`,
+        earlier,
+        expected: rule === "duplicate-item" ? `${quoteText(item)} only once` : `a list without ${quoteText(item)}`,
+        items: [item],
+      });
     if (append === undefined || append.call > op.ret) {
       wrong("invented-item", ", which no earlier call has appended to that list");
     } else if (append.outcome === "failed") {
@@ -101,8 +125,9 @@ function checkFreshness(reads: readonly Read[], { appends }: ListCalls, { report
       known.delete(append);
       const confirmed = proof === append ? `${proof.text()} was acknowledged` : `${readText(proof)} had returned it`;
       const text = `${readText(read.op)} lacks ${itemText(append)}, although ${confirmed} before`;
-      if (isGone(append, read)) report("vanished-item", read.op, `${text}; no later read has it`, [proof], read.op);
-      else report("stale-list", read.op, text, [proof], read.op);
+      const mistake = { text, earlier: [proof], expected: `a list with ${itemText(append)}`, items: [append] };
+      if (!isGone(append, read)) report("stale-list", read.op, read, mistake);
+      else report("vanished-item", read.op, read, { ...mistake, text: `${text}; no later read has it` });
     }
   }
 }
@@ -118,8 +143,11 @@ function checkPrefixes(reads: readonly Read[], { report, isGone }: Comparison): 
     const [before, now, first] = [known[position], read.appends[position], firsts[position]];
     if (before !== undefined && now !== undefined && first !== undefined) {
       const text = `item ${position + 1} is ${itemText(before)} in ${readText(first)}, but ${itemText(now)} in ${readText(read.op)}`;
-      if (!isGone(before, read)) report("diverged-lists", before, text, [first], read.op);
-      else report("vanished-item", read.op, `${text}; no later read has ${itemText(before)}`, [first], read.op);
+      const expected = `${itemText(before)} as item ${position + 1}`;
+      const mistake = { text, earlier: [first], expected, items: [before, now] };
+      if (!isGone(before, read)) report("diverged-lists", before, read, mistake);
+      else
+        report("vanished-item", read.op, read, { ...mistake, text: `${text}; no later read has ${itemText(before)}` });
       firsts.length = position;
     } else if (read.appends.length <= known.length) continue;
     longest = read;
@@ -127,19 +155,22 @@ function checkPrefixes(reads: readonly Read[], { report, isGone }: Comparison): 
   }
 }
 
-function checkRealTime({ op, appends }: Read, report: Report): void {
+function checkRealTime(read: Read, report: Report): void {
+  const { op, appends } = read;
   let latest: ListCall | undefined;
   for (const append of appends) {
     if (latest !== undefined && append.ret < latest.call) {
       const text = `${readText(op)} has ${itemText(latest)} before ${itemText(append)}, although ${append.text()} was acknowledged before ${latest.text()} began`;
-      report("item-order", append, text, [append, latest], op);
+      const items = [append, latest];
+      report("item-order", append, read, { text, earlier: items, expected: orderText(append, latest), items });
     }
     if (append.call > (latest?.call ?? -1)) latest = append;
   }
 }
 
 /** Only an answer names its connection. An append without one may take effect at any later time. */
-function checkClientOrder({ op, appends }: Read, report: Report): void {
+function checkClientOrder(read: Read, report: Report): void {
+  const { op, appends } = read;
   const latests = new Map<string, ListCall>();
   for (const append of appends) {
     if (append.answer?.op !== "append") continue;
@@ -148,7 +179,8 @@ function checkClientOrder({ op, appends }: Read, report: Report): void {
     if (latest === undefined || latest.call < append.call) latests.set(client, append);
     else {
       const text = `${readText(op)} has ${itemText(latest)} before ${itemText(append)}, although one client of ${append.member} made ${append.text()} and then ${latest.text()}`;
-      report("client-order", append, text, [append, latest], op);
+      const items = [append, latest];
+      report("client-order", append, read, { text, earlier: items, expected: orderText(append, latest), items });
     }
   }
 }

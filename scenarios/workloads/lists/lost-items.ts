@@ -2,6 +2,7 @@
  * The part of the check `durable` for lists.
  */
 import { counted } from "../../../core/text.ts";
+import { itemsText, quoteText } from "../texts.ts";
 import type { FinalWrites } from "../workload.ts";
 import { acknowledgedWithout, type ListHistory, listCallsOf } from "./calls.ts";
 
@@ -14,9 +15,12 @@ export function finalItemsOf(history: ListHistory): FinalWrites {
     if (read === undefined) return [];
     const shown = [...byMember.values()].flatMap(({ items }) => items);
     const lost = new Set(acknowledgedWithout(list, shown, finalAt));
+    const received = lost.size === 0 ? "" : itemsText(read.items);
     const found = [...lost].map((write) => {
       const text = `${write.text()} to ${write.member} was acknowledged and is lost: the final ${read.op.text()} lacks it`;
-      return { write, violation: { rule: "lost-item", text, calls: [write.id, read.op.id] } };
+      const expected = `a list with ${quoteText(write.request.op === "append" ? write.request.item : "")}`;
+      const wrongAnswer = { call: read.op.id, expected, received };
+      return { write, violation: { rule: "lost-item", text, calls: [write.id, read.op.id], wrongAnswer } };
     });
     return [{ found, kept: acknowledgedWithout(list, [], finalAt).filter((op) => !lost.has(op)) }];
   });

@@ -23,12 +23,13 @@ import {
   trueOrFalse,
   wholeNumber,
 } from "../../shape.ts";
-import { anyJson, cutJson, differenceText, jsonOf, shownJson } from "../json.ts";
+import { anyJson, jsonOf, shownJson } from "../json.ts";
 import { quoteText } from "../texts.ts";
-import type { Anomaly, Awaitable, Call, Calls, Judgement, Offer, StoreWorkload } from "../workload.ts";
+import type { Anomaly, Awaitable, Calls, Judgement, Offer, StoreWorkload } from "../workload.ts";
 import { wayOf } from "../workload.ts";
 import type { InvokeRequest, PlannedInvoke } from "./earlier-outputs.ts";
 import { type CallFacts, callPlanner, editPlanner, multipliesStates } from "./planner.ts";
+import { anomalyOf, type Invocation } from "./rejection.ts";
 import { checksOutput, type ModelCall, mayChangeState, type Rule, ruleFields } from "./rules.ts";
 import { type ModelVerdict, searchOrder } from "./search.ts";
 
@@ -147,7 +148,10 @@ export const model = {
     invoke: objectOf({ op, output: anyJson, writes: trueOrFalse }),
     checkModel: byTag("verdict", {
       holds: objectOf({ op, verdict: name, judged: count }),
-      violated: objectOf({ op, verdict: name, last: listOf(count), state: text, rejected: count }, { interval }),
+      violated: objectOf(
+        { op, verdict: name, last: listOf(count), state: text, rejected: count },
+        { interval, expected: listOf(anyJson), related: listOf(objectOf({ call: count }, { remark: text })) },
+      ),
       unknown: objectOf({ op, verdict: name }),
     }),
   },
@@ -306,7 +310,7 @@ function byKey({ calls }: ModelHistory, timed: ReadonlySet<string> = new Set()):
 }
 
 function checkModel(history: ModelHistory): Judgement {
-  const byId = new Map(history.calls.map((call) => [call.id, call]));
+  const invocations = history.calls.filter((call): call is typeof call & Invocation => call.request.op === "invoke");
   const unchecked = new Set(byKey(history).keys());
   const anomalies: Anomaly[] = [];
   let judged = 0;
@@ -314,7 +318,7 @@ function checkModel(history: ModelHistory): Judgement {
     if (answer?.op !== "checkModel" || answer.verdict === "unknown") continue;
     unchecked.delete(request.key);
     if (answer.verdict === "holds") judged += answer.judged;
-    else anomalies.push(anomalyOf(answer, byId));
+    else anomalies.push(anomalyOf(answer, invocations));
   }
   const [open] = unchecked;
   if (open === undefined)
@@ -329,23 +333,4 @@ function checkModel(history: ModelHistory): Judgement {
     : "the run ended before their search";
   const detail = `the calls of ${quoteText(open)} are not checked: ${reason}`;
   return { anomalies, judged, detail, isUndecided: true };
-}
-
-function anomalyOf(
-  { last, state, rejected, interval: times }: ModelVerdict & { verdict: "violated" },
-  byId: ReadonlyMap<number, Call<ModelRequest, ModelAnswer>>,
-): Anomaly {
-  const call = byId.get(rejected);
-  const value = call?.answer?.op === "invoke" ? call.answer.output : undefined;
-  const output = shownJson(value);
-  const shownState = cutJson(state);
-  // Only the search of a recorded history gives the whole of a long state.
-  const difference =
-    output === shownState && state !== shownState
-      ? differenceText({ name: "the output", value }, { name: "the state", value: JSON.parse(state) })
-      : undefined;
-  const after = last.length === 0 ? "at the start" : `after ${byId.get(last.at(-1) ?? 0)?.text()}`;
-  const when = times === undefined ? "" : ` between the times ${times.join(" and ")}`;
-  const sentence = `${call?.text()} returns ${output}${when}, which no order of the calls allows; the longest order has the state ${shownState} ${after}${difference === undefined ? "" : `; ${difference}`}`;
-  return { rule: "model-rejects", text: sentence, calls: [...last, rejected] };
 }

@@ -3,8 +3,12 @@
  *
  * Source: Wing and Gong's search, with Lowe's memory of visited configurations ("Testing for linearizability", 2017).
  */
+import { assert } from "../../../core/index.ts";
 import { jsonText, shownJson } from "../json.ts";
+import type { RelatedCall } from "../wrong-answer.ts";
+import { type DeadEnd, type Order, type Reach, wrongOutputOf } from "./expected-outputs.ts";
 import { requireLostOutputs } from "./lost-outputs.ts";
+import { relatedCallsIn } from "./related-calls.ts";
 import { Model, type ModelCall, type Placement, type Rules } from "./rules.ts";
 
 export type ModelVerdict =
@@ -18,12 +22,18 @@ export type ModelVerdict =
       readonly rejected: number;
       /** The start and the end of `rejected`, if the model reads times. */
       readonly interval?: readonly number[];
+      /** Outputs of `rejected` that would have been right. Earlier releases have recorded neither field. */
+      readonly expected?: readonly unknown[];
+      readonly related?: readonly RelatedCall[];
     }
   | { readonly verdict: "unknown" };
 
 /** About a third of a second. A drill allows a file to block its process for three. */
 const limitsOfRun: Limits = { steps: 100_000, bytes: Number.POSITIVE_INFINITY, isOfRun: true };
-const lastShownMax = 3;
+/** Of the orders that end at the same call, a violation is explained by the longest ones with different states. */
+const [endsKeptMax, ordersMax] = [64, 6];
+/** For each search that only tries another output. */
+const correctionSteps = 2_000;
 /**
  * To place an unanswered call costs as much as to take back this many answered ones. A search in depth would try all
  * subsets of the unanswered calls before it corrects the order of two others.
@@ -55,9 +65,12 @@ interface Limits {
   /** Later runs will lose answers, so even an order that holds tests the model for that. */
   readonly isOfRun?: true;
 }
-/** A violation has the whole state. */
+/** `reached`: the position of the first return that no order has got past. */
+type Unknown = { readonly verdict: "unknown"; readonly bound: "steps" | "bytes"; readonly reached: number };
 type Searched =
-  Exclude<ModelVerdict, { verdict: "unknown" }> | { readonly verdict: "unknown"; readonly bound: "steps" | "bytes" };
+  | Extract<ModelVerdict, { verdict: "holds" }>
+  | { readonly verdict: "violated"; readonly reached: number; readonly ends: readonly Configuration[] }
+  | Unknown;
 
 /**
  * @param all in the order of their calls, without those that failed
@@ -104,13 +117,55 @@ export function searchKeys<Key extends { readonly calls: readonly ModelCall[] }>
   return verdicts;
 }
 
-/** Each of the two searches gets the steps of the limits. */
-function searchBothWays(initial: unknown, model: Model, all: readonly ModelCall[], limits: Limits): Searched {
-  const ofAll = search(initial, model, all, "all", limits);
-  if (ofAll.verdict !== "unknown") return ofAll;
-  const ofLikely = search(initial, model, all, "likely", limits);
+/** Each of the two searches gets the steps of the limits. A violation has the whole state. */
+function searchBothWays(
+  initial: unknown,
+  model: Model,
+  all: readonly ModelCall[],
+  limits: Limits,
+): Exclude<ModelVerdict, { verdict: "unknown" }> | Unknown {
+  const start = jsonText(initial, "model.initial has");
+  const ofAll = search(start, model, all, "all", limits);
+  if (ofAll.verdict === "violated") return violationOf(deadEndOf(ofAll, all), model, all, limits);
+  if (ofAll.verdict === "holds") return ofAll;
+  const ofLikely = search(start, model, all, "likely", limits);
   if (ofLikely.verdict === "violated") return ofAll;
   return ofLikely.verdict === "holds" || ofLikely.bound === "steps" ? ofLikely : ofAll;
+}
+
+function deadEndOf({ reached, ends }: Searched & { verdict: "violated" }, all: readonly ModelCall[]): DeadEnd {
+  const byState = Map.groupBy(
+    ends.toSorted((a, b) => lengthOf(b) - lengthOf(a)),
+    ({ state }) => state,
+  );
+  const [longest, ...others] = [...byState]
+    .slice(0, ordersMax)
+    .map(([state, [end]]): Order => ({ placements: orderOf(end), state }));
+  const rejected = all.find(({ ret }) => ret === reached);
+  assert(longest !== undefined && rejected !== undefined, "a search without success ends at an answered call");
+  return { rejected, orders: [longest, ...others] };
+}
+
+function violationOf(end: DeadEnd, model: Model, all: readonly ModelCall[], { bytes, isOver }: Limits) {
+  const [longest] = end.orders;
+  const unknown = all.filter(({ ret }) => ret === undefined);
+  requireLostOutputs(longest.placements, model, unknown);
+  const { readsTimes } = model;
+  const reach: Reach = (state, calls) => {
+    const found = search(state, model, calls, "all", { steps: correctionSteps, bytes, isOver });
+    return found.verdict === "holds" ? Number.POSITIVE_INFINITY : found.reached;
+  };
+  const wrong = wrongOutputOf(end, all, model, reach);
+  const { id: rejected, interval } = wrong.call;
+  return {
+    verdict: "violated",
+    last: longest.placements.slice(-1).map(({ call }) => call.id),
+    state: longest.state,
+    rejected,
+    ...(readsTimes && interval && { interval }),
+    expected: wrong.expected,
+    related: relatedCallsIn(longest, wrong, all, model),
+  } as const;
 }
 
 /**
@@ -120,7 +175,7 @@ function searchBothWays(initial: unknown, model: Model, all: readonly ModelCall[
  * proof. But a violation needs a search of all orders.
  */
 function search(
-  initial: unknown,
+  start: string,
   model: Model,
   all: readonly ModelCall[],
   orders: "all" | "likely",
@@ -131,9 +186,10 @@ function search(
   const unknown = all.filter(({ ret }) => ret === undefined);
   const { readsTimes } = model;
   const twins = twinsOf(isLikely ? withShownInputs(unknown, answered) : unknown, readsTimes && !isLikely);
-  let longest: Configuration = { state: jsonText(initial, "model.initial has"), end: 0, skipped: [], used: 0n };
+  let reached = -1;
+  const ends: Configuration[] = [];
   const open = new Agenda();
-  open.add({ from: longest, rank: 0, isOfUnknown: false });
+  open.add({ from: { state: start, end: 0, skipped: [], used: 0n }, rank: 0, isOfUnknown: false });
   const seen = new Visited();
   const lastStep = model.steps + limits.steps;
   for (let task = open.take(); task !== undefined; task = open.take()) {
@@ -144,10 +200,14 @@ function search(
       if (limits.isOfRun) requireLostOutputs(order, model, answered);
       return { verdict: "holds", judged: judgedIn(order, state, model) };
     }
-    if (lengthOf(now) > lengthOf(longest)) longest = now;
-    if (model.steps > lastStep || limits.isOver?.()) return { verdict: "unknown", bound: "steps" };
-    if (seen.bytes > limits.bytes) return { verdict: "unknown", bound: "bytes" };
     const { ready, deadline } = readyOf(answered, now);
+    if (deadline > reached) {
+      reached = deadline;
+      ends.length = 0;
+    }
+    if (deadline === reached && !isOfUnknown && ends.length < endsKeptMax) ends.push(now);
+    if (model.steps > lastStep || limits.isOver?.()) return { verdict: "unknown", bound: "steps", reached };
+    if (seen.bytes > limits.bytes) return { verdict: "unknown", bound: "bytes", reached };
     if (isLikely) ready.sort((a, b) => Number(answered[a]?.ret) - Number(answered[b]?.ret));
     const isFree = (at: number): boolean => (used & bitOf(at)) === 0n;
     const mayBeNext = (at: number, twin = twins[at]): boolean =>
@@ -170,7 +230,7 @@ function search(
       if (hasRead) break;
     }
     // The model has just read its first time, so calls that have counted as twins may differ.
-    if (model.readsTimes !== readsTimes) return search(initial, model, all, orders, limits);
+    if (model.readsTimes !== readsTimes) return search(start, model, all, orders, limits);
     if (!isOfUnknown && !hasRead && unknown.length > 0)
       open.add({ from: now, rank: rank - unknownCost, isOfUnknown: true });
     for (const candidate of next.reverse()) {
@@ -178,12 +238,7 @@ function search(
       if (from !== undefined) open.add({ from, rank: isOfUnknown ? rank : rank + 1, isOfUnknown: false });
     }
   }
-  const { deadline } = readyOf(answered, longest);
-  const order = orderOf(longest);
-  requireLostOutputs(order, model, unknown);
-  const last = order.slice(-lastShownMax).map(({ call }) => call.id);
-  const { id: rejected = 0, interval } = answered.find(({ ret }) => ret === deadline) ?? {};
-  return { verdict: "violated", last, state: longest.state, rejected, ...(readsTimes && interval && { interval }) };
+  return { verdict: "violated", reached, ends };
 }
 
 const bitOf = (at: number): bigint => 1n << BigInt(at);

@@ -4,7 +4,7 @@
  * Only the absence of a key has several sources: the beginning, and each delete.
  */
 import { counted } from "../../../core/text.ts";
-import { quoteValue } from "../texts.ts";
+import { foundText, quoteValue } from "../texts.ts";
 import type { Anomaly, Call, Calls, FinalWrites } from "../workload.ts";
 import type { RegisterAnswer, RegisterRequest } from "./calls.ts";
 import { refusedWriterOf } from "./refusals.ts";
@@ -150,7 +150,11 @@ export function finalValuesOf(history: RegisterHistory): FinalWrites {
     const shown = valueText(writes, key, read.value);
     const harm = lost.request.op === "deleteRange" ? ", but the deleted key has returned" : " and is lost";
     const text = `${lost.text()} to ${lost.member} was acknowledged${harm}: the final ${read.op.text()} shows ${shown}`;
-    return [{ write: lost, violation: { rule: "lost-write", text, calls: [lost.id, read.op.id] } }];
+    const right = foundText(writes.of(key).find(({ op }) => op === lost)?.value);
+    const hasRival = writes.of(key).some(({ op }) => op !== lost && op.ret > lost.call && op.call < read.op.ret);
+    const expected = hasRival ? `${right}, or a newer value` : right;
+    const wrongAnswer = { call: read.op.id, expected, received: foundText(read.value) };
+    return [{ write: lost, violation: { rule: "lost-write", text, calls: [lost.id, read.op.id], wrongAnswer } }];
   });
   return {
     found,

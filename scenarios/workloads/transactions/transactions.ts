@@ -7,7 +7,7 @@ import { counted } from "../../../core/text.ts";
 import { byTag, describeValue, either, listOf, name, objectOf, oneOfTexts, text, wholeNumber } from "../../shape.ts";
 import { namedValue, sizeOfValue, wholeValue } from "../large-values.ts";
 import { itemsOf } from "../lists/calls.ts";
-import { quoteText } from "../texts.ts";
+import { itemsText, quoteText } from "../texts.ts";
 import {
   type Awaitable,
   type FinalWrites,
@@ -280,13 +280,14 @@ function finalWritesOf(history: TransactionCalls): FinalWrites {
     const acknowledged = appends.filter(({ call }) => call.outcome === "ok" && call.ret < history.finalAt);
     if (read === undefined) return [];
     const isKept = (item: string): boolean => reads.some(({ items }) => items.includes(item));
-    return acknowledged.map((it) => ({ ...it, read: read.call, isKept: isKept(it.item) }));
+    return acknowledged.map((it) => ({ ...it, read: read.call, shown: read.items, isKept: isKept(it.item) }));
   });
   const found = judged
     .filter(({ isKept }) => !isKept)
-    .map(({ call: write, key, item, read }) => {
+    .map(({ call: write, key, item, read, shown }) => {
       const text = `${write.text()} to ${write.member} was acknowledged and is lost: the final read of ${quoteText(key)} in call ${read.id} lacks ${quoteText(item)}`;
-      return { write, violation: { rule: "lost-item", text, calls: [write.id, read.id] } };
+      const wrongAnswer = { call: read.id, expected: `a list with ${quoteText(item)}`, received: itemsText(shown) };
+      return { write, violation: { rule: "lost-item", text, calls: [write.id, read.id], wrongAnswer } };
     });
   const kept = [...new Set(judged.filter(({ isKept }) => isKept).map(({ call }) => call))];
   return { found, kept, judged: judged.length, text: `${counted(judged.length, "append")} of committed transactions` };

@@ -132,14 +132,14 @@ test("a violation at one key ends the search of a key that is hard to decide", (
   expect(steps).toBeLessThan(10_000);
 });
 
-test("an output that looks like the state is shown where it differs", () => {
+test("an output that looks like the expected one is shown where it differs", () => {
   const text = "x".repeat(200);
   const reading: HistoryModel<string> = {
     initial: `${text}a`,
     calls: { take: { allows: (it, _, out) => it === out } },
   };
   expect(checkHistory([take(`${text}b`)], { model: reading }).detail).toContain(
-    'the output has "b" at character 200, but the state has "a"',
+    'the output has "b" at character 200, but the expected one has "a"',
   );
 });
 

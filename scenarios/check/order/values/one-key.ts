@@ -6,13 +6,14 @@
 import { counted } from "../../../../core/text.ts";
 import { never } from "../../../history/operations.ts";
 import { characterStart, differingPart, looksAlike, quoteKey } from "../../../workloads/texts.ts";
-import { type LongestOrder, orderShownMax, type Violation } from "../../verdict.ts";
+import { orderShownMax, type Violation } from "../../verdict.ts";
 import { CompiledKey } from "./compiled-key.ts";
 import { smallestEvidence } from "./evidence.ts";
 import type { Part } from "./in-turn.ts";
 import { changed, fits, type KeyOperation, type KeyValue } from "./key-operation.ts";
 import { searchKey } from "./key-search.ts";
 import type { SearchLimits, SearchResult } from "./search.ts";
+import { wrongValueOf } from "./wrong-value.ts";
 
 export interface DescribedOperation extends KeyOperation {
   readonly id: number;
@@ -104,12 +105,12 @@ export class OneKey implements Part {
       calls,
       watches: [],
       ...(open.length > 0 && { openCalls: open.slice(-openShownMax).map(({ id }) => id) }),
-      ...(explained === undefined ? {} : { order: this.#longestOrder(explained) }),
+      ...(explained === undefined ? {} : this.#longestOrder(explained, calls)),
     };
   }
 
   /** Continues a legal order with answered operations until none fits. */
-  #longestOrder(explained: readonly number[]): LongestOrder {
+  #longestOrder(explained: readonly number[], evidence: readonly number[]): Pick<Violation, "order" | "wrongAnswer"> {
     const { initial, textOf, bytesOf = String } = this.#domain;
     const order = explained.map((position) => this.#operations[position] as DescribedOperation);
     let value = order.reduce((before, { change }) => changed(change, before), initial);
@@ -137,7 +138,10 @@ export class OneKey implements Part {
       return { call: id, text, reason: reason + remark };
     });
     const last = order.slice(-orderShownMax).map(({ id, text }) => ({ call: id, text }));
-    return { length: order.length, last, state, rejected };
+    const wrong = next.slice(0, 1).find(({ id }) => evidence.includes(id));
+    const wrongAnswer =
+      wrong && wrongValueOf(wrong, { name: this.#name, operations: this.#operations, order, initial, textOf, bytesOf });
+    return { order: { length: order.length, last, state, rejected }, ...(wrongAnswer && { wrongAnswer }) };
   }
 
   /** Whether no write that began before its return can have given the value that the operation found. */

@@ -6,7 +6,7 @@
  */
 import { unreachable } from "../../../../core/index.ts";
 import type { HistoryKeyValue, OperationAnswer } from "../../../history/history.ts";
-import { listText, quoteBytes } from "../../../history/operation-text.ts";
+import { listText } from "../../../history/operation-text.ts";
 import {
   type CompiledCompare,
   compareText,
@@ -81,7 +81,7 @@ export class ValueModel implements SearchModel {
   /** Describes the first keys of a state. */
   stateText(state: number): string {
     const cells = [...(this.#states[state] as State)].sort(([a], [b]) => a - b);
-    const texts = cells.map(([key, { value }]) => `${quoteBytes(this.#names[key] as string)} = ${quoteValue(value)}`);
+    const texts = cells.map(([key, { value }]) => `${quoteValue(this.#names[key] as string)} = ${quoteValue(value)}`);
     return cells.length === 0 ? "no keys" : listText(texts);
   }
 
