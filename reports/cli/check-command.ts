@@ -15,9 +15,10 @@ import { toolVersion } from "../../scenarios/version.ts";
 import { type LevelName, levelNames } from "../../scenarios/workloads/transactions/isolation/levels.ts";
 import { flag } from "../campaign/flags.ts";
 import { callCountOf, linesOfAccount, linesOfResets } from "../explain/account-text.ts";
-import { violationOf } from "../explain/explanation.ts";
+import { firstViolationOf, violationOf } from "../explain/explanation.ts";
 import { linesOfChecks } from "../explain/failure-text.ts";
 import { linesOfHeldInRun } from "../explain/held-text.ts";
+import { storyOfJepsen } from "../explain/history/jepsen-steps.ts";
 import { ownTimesOf } from "../explain/history/summary.ts";
 import { details, firstRows, indented, type Line, linesOfScreen, row, shown } from "../explain/screen.ts";
 import { linesOfGaps, untoldOf } from "../explain/untested-text.ts";
@@ -29,6 +30,7 @@ import { afterVerdict, UsageError } from "../host/exit-code.ts";
 import { addHelp, type HelpText } from "../host/help.ts";
 import { amountText, durationText } from "../host/html.ts";
 import { replaceTextFile, requireOutputFile } from "../host/output.ts";
+import { presentMask } from "../host/secrets.ts";
 
 /**
  * Budgets count steps, not time, so that a history has the same verdict on every machine. Users give seconds: one
@@ -163,7 +165,13 @@ async function writePage(
 function linesOfHistory(result: HistoryVerdict, { contents }: History): Line[] {
   const { verdict, checks, account, workload, otherLines = 0 } = result;
   const history = contents.type === "events" ? contents.events : [];
-  const told = violationOf({ checks, history });
+  const told = violationOf({
+    checks,
+    history,
+    ...(contents.type === "jepsen" && {
+      story: storyOfJepsen(contents.calls, firstViolationOf(result), presentMask()),
+    }),
+  });
   // The detail of the check has the whole message, with its remarks about the format.
   const sentence = checks.find(({ name }) => name === told?.check)?.detail;
   const further = checks.flatMap(({ violations }) => violations.slice(1)).map(({ rule, text }) => `${rule}: ${text}`);

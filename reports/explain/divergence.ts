@@ -10,10 +10,9 @@ import type {
   OperationAnswer,
   WatchOpenEvent,
 } from "../../scenarios/history/history.ts";
-import { quoteBytes } from "../../scenarios/history/operation-text.ts";
 import { unreported } from "../../scenarios/history/operations.ts";
 import { operationsIn } from "../../scenarios/verdict/signature/circumstances.ts";
-import { valueBeside } from "../../scenarios/workloads/texts.ts";
+import { quoteValue, valueBeside } from "../../scenarios/workloads/texts.ts";
 import { type OperationPair, pairOperations } from "./history/pairs.ts";
 
 /** A change that one member showed for a revision. */
@@ -193,8 +192,8 @@ function canWrite(operation: Operation, change: Sighting): boolean {
 /** `put "a" = "1"` or `delete "a"`. */
 export const changeText = ({ key, value }: Sighting, other?: Sighting): string =>
   value === undefined
-    ? `delete ${quoteBytes(key)}`
-    : `put ${quoteBytes(key)} = ${valueBeside(value, other?.value ?? value)}`;
+    ? `delete ${quoteValue(key)}`
+    : `put ${quoteValue(key)} = ${valueBeside(value, other?.value ?? value)}`;
 
 /** Where the members begin to differ, and which calls can be the reason. */
 export function divergenceText({ revision, sightings, writers, endedLease }: Divergence): string {

@@ -28,7 +28,7 @@ import { rewordedLog } from "./history/shown-history.ts";
 import { type Background, storyOfHistory } from "./history-story.ts";
 import { lossesText } from "./losses.ts";
 import { withMessageSteps } from "./messages/shown.ts";
-import { noFaultText, otherFaultsText } from "./needed-faults.ts";
+import { laterFaultsText, noFaultText, otherFaultsText } from "./needed-faults.ts";
 import { repeatLine } from "./repeat-line.ts";
 
 export interface Explanation {
@@ -41,6 +41,8 @@ export interface Explanation {
   readonly name: string;
   /** What was observed, with the values. */
   readonly sentence: string;
+  /** For a wrong answer: the outputs that would have been right, and the one that the call got. */
+  readonly outputs?: { readonly expected: string; readonly received: string };
   /**
    * If members disagree: the first revision at which they differ, and the calls that can have written it. For lost
    * writes: when they were acknowledged, and the fault that they belong to. Also the nodes to which a client has turned,
@@ -51,6 +53,8 @@ export interface Explanation {
   readonly advice?: string;
   /** In the order in which they happened. */
   readonly steps: readonly StoryStep[];
+  /** The faults that the steps leave out. */
+  readonly otherFaults?: readonly StoryStep[];
   /** The command that repeats exactly this run. */
   readonly repeat: string;
 }
@@ -139,8 +143,13 @@ export function violationOf(given: CheckedHistory): Omit<Explanation, "repeat"> 
     losses && divergence === undefined ? new FaultEvidence(run.history ?? []).ofLosses(violation) : undefined;
   // Node's assertions give their values below the first line.
   const words = violation.rule === "AssertionError" && /^.*:\n/.test(text) ? text.replace(/\s+/g, " ").trim() : text;
-  const story =
+  const whole =
     run.story ?? storyOf(run, violation, { divergence, loss, trace: run.trace, isShrunk: run.shrinking !== undefined });
+  const { wrongAnswer } = violation;
+  const otherFaults = whole.filter(({ isDetail }) => isDetail);
+  const story = whole
+    .filter(({ isDetail }) => !isDetail)
+    .map((step): StoryStep => (wrongAnswer && step.call === wrongAnswer.call ? { ...step, isWrong: true } : step));
   const steps = lastSteps(isOfCommand ? withCommandNames(withEvidenceOfFiles(story, violation.files ?? [])) : story);
   const { history = [], plan } = run;
   const noFault =
@@ -150,7 +159,7 @@ export function violationOf(given: CheckedHistory): Omit<Explanation, "repeat"> 
     noFaultText(violation, history, { ...plan, faults: dueFaultsOf(plan, history) });
   const origin = [
     divergence ? divergenceText(divergence) : losses && loss && lossesText(losses, loss, { hasFaults: !noFault }),
-    loss && run.shrinking === undefined && otherFaultsText(violation, history, steps),
+    (loss && run.shrinking === undefined && laterFaultsText(violation, history, steps)) || otherFaultsText(otherFaults),
     noFault,
     answeringText(violation, history),
     steps.some(({ isExtra }) => isExtra) && extraLegend,
@@ -164,9 +173,16 @@ export function violationOf(given: CheckedHistory): Omit<Explanation, "repeat"> 
     rule: check.violations[0]?.rule ?? "violated",
     name: test === undefined ? name : `${test.name} failed`,
     sentence: `${suspectsText(violation, history)}${shortened(losses?.isFirst && losses.total > 1 ? `the first: ${words}` : words)}${place}`,
+    ...(wrongAnswer && {
+      outputs: {
+        expected: oneLineOf(wrongAnswer.expected, stepLengthMax),
+        received: oneLineOf(wrongAnswer.received, stepLengthMax),
+      },
+    }),
     ...(origin !== "" && { origin: shortened(origin) }),
     ...(advice !== undefined && { advice }),
-    steps: withMessageSteps({ ...run, violation, steps: steps.map((step) => ({ ...step, text: stepTextOf(step) })) }),
+    steps: withMessageSteps({ ...run, violation, steps: withShortTexts(steps) }),
+    ...(otherFaults.length > 0 && { otherFaults: withShortTexts(otherFaults) }),
   };
 }
 
@@ -235,18 +251,23 @@ function lastSteps(steps: readonly StoryStep[]): readonly StoryStep[] {
 }
 
 /** In the words of a program, quotation marks need not enclose a value, so only the length of the line counts. */
-const stepTextOf = ({ kind, programEvent, text }: StoryStep): string =>
-  (kind === "log" || kind === "send" || programEvent !== undefined ? oneLineOf : shortened)(
-    rewordedLog(text),
-    stepLengthMax,
-  );
+function withShortTexts(steps: readonly StoryStep[]): StoryStep[] {
+  const values = steps.flatMap(({ kind, text }) => (kind === "call" ? quotedValuesIn(text) : []));
+  return steps.map((step) => {
+    const isFree = step.kind === "log" || step.kind === "send" || step.programEvent !== undefined;
+    const text = rewordedLog(step.text);
+    return { ...step, text: isFree ? oneLineOf(text, stepLengthMax) : shortened(text, stepLengthMax, values) };
+  });
+}
 
 const quotedValue = /"([^"\\]*(?:\\.[^"\\]*)*)"/g;
 
-/** As {@link oneLineOf}, with long quoted values cut. */
-export function shortened(text: string, lengthMax = sentenceLengthMax): string {
+const quotedValuesIn = (text: string): string[] => Array.from(text.matchAll(quotedValue), ([, value = ""]) => value);
+
+/** As {@link oneLineOf}, with long quoted values cut. @param others values of other lines, which must look different */
+export function shortened(text: string, lengthMax = sentenceLengthMax, others: readonly string[] = []): string {
   const line = text.replace(/\n.*/s, "");
-  const values = Array.from(line.matchAll(quotedValue), ([, value = ""]) => value);
+  const values = [...quotedValuesIn(line), ...others];
   return oneLineOf(
     line.replace(quotedValue, (_whole, value: string) => `"${cutAmong(value, values)}"`),
     lengthMax,
@@ -278,12 +299,17 @@ function oneLineOf(text: string, lengthMax: number): string {
 /** The last digits of a lease id are enough to tell the leases of a few steps apart. */
 export const withShortLeases = (text: string): string => text.replace(/(?<=lease )\d{8,}(?=\d{4}\b)/g, "…");
 
-/** Steps for a terminal. An arrow marks the evidence. The beliefs of the members follow a step if they have changed. */
+/** The two lines that follow a headline. None unless one call has a wrong answer. */
+export const linesOfOutputs = (outputs: Explanation["outputs"]): string[] =>
+  outputs === undefined ? [] : [`expected ${outputs.expected}`, `received ${outputs.received}`];
+
+/** Steps for a terminal. An arrow marks the wrong call, or else the evidence. The beliefs of the members follow a step if they have changed. */
 export function linesOfSteps(steps: readonly StoryStep[], ownTimes?: readonly number[]): string[] {
   let told: string | undefined;
-  return steps.flatMap(({ atMs, planStep, kind, text, beliefs, isEvidence, isExtra }) => {
+  const hasWrong = steps.some(({ isWrong }) => isWrong);
+  return steps.flatMap(({ atMs, planStep, kind, text, beliefs, isEvidence, isWrong, isExtra }) => {
     const moment = atMs === undefined ? `${planStep ?? ""}` : historyTimeText(atMs, ownTimes);
-    const line = `${moment.padStart(10)} ${isEvidence ? ">" : isExtra ? "+" : " "}${kind.padEnd(6)} ${text}`;
+    const line = `${moment.padStart(10)} ${(hasWrong ? isWrong : isEvidence) ? ">" : isExtra ? "+" : " "}${kind.padEnd(6)} ${text}`;
     if (beliefs === undefined || beliefs === told) return [line];
     told = beliefs;
     return [line, `${"".padEnd(19)}(${beliefs})`];

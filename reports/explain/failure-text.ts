@@ -17,6 +17,7 @@ import {
   explanationOf,
   extraLegend,
   firstViolationOf,
+  linesOfOutputs,
   linesOfSteps,
   shortened,
 } from "./explanation.ts";
@@ -77,6 +78,7 @@ export function linesOfChecks(
       : [
           ...row(failsAsExpected(run) ? "caught" : "failure", told.name),
           ...(hidesSteps ? withHiddenSteps(told) : linesOfExplanation(told, run)),
+          ...details(linesOfOtherFaults(told)),
         ]),
     ...indented([
       ...also.flatMap(({ name, detail }) =>
@@ -94,14 +96,18 @@ export function linesOfChecks(
 
 /** The message and the steps, indented. */
 export const linesOfExplanation = (
-  { check, rule, sentence, origin, advice, steps, ownTimes }: Told,
+  { check, rule, sentence, outputs, origin, advice, steps, ownTimes }: Told,
   run: OfScenario = {},
 ): string[] => [
   `  violated ${shownCheckName(check, run)}${rule === check ? "" : ` (${rule})`}: ${sentence}`,
+  ...linesOfOutputs(outputs).map((line) => `    ${line}`),
   ...row(origin === extraLegend ? "" : "origin", origin).map((line) => `  ${line}`),
   ...linesOfSteps(steps, ownTimes),
   ...row("advice", advice).map((line) => `  ${line}`),
 ];
+
+const linesOfOtherFaults = ({ otherFaults, ownTimes }: Told): string[] =>
+  otherFaults === undefined ? [] : ["  The steps leave out:", ...linesOfSteps(otherFaults, ownTimes)];
 
 function withHiddenSteps(told: Told): Line[] {
   const lines = linesOfExplanation(told);

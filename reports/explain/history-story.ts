@@ -6,20 +6,23 @@
 import type { Violation } from "../../scenarios/check/verdict.ts";
 import type { HistoryEvent, IncarnationEvent, RoleEvent, WatchReplyEvent } from "../../scenarios/history/history.ts";
 import { placeText } from "../../scenarios/history/logs/places.ts";
-import { listText, operationText, quoteBytes, returnText, watchText } from "../../scenarios/history/operation-text.ts";
+import { listText, operationText, returnText, watchText } from "../../scenarios/history/operation-text.ts";
 import { unreported } from "../../scenarios/history/operations.ts";
 import type { TraceEvent } from "../../scenarios/history/trace.ts";
 import { harmOfFault, type PlannedFault } from "../../scenarios/plan/faults/faults.ts";
 import type { StoryStep } from "../../scenarios/verdict/run-result.ts";
 import { operationsIn } from "../../scenarios/verdict/signature/circumstances.ts";
 import { widestOf } from "../../scenarios/verdict/signature/crashes.ts";
-import type { LossEvidence } from "../../scenarios/verdict/signature/fault-evidence.ts";
+import { FaultEvidence, type LossEvidence } from "../../scenarios/verdict/signature/fault-evidence.ts";
 import { refusedWriteOf } from "../../scenarios/verdict/signature/refused-writes.ts";
 import { putsValue } from "../../scenarios/workloads/registers/refusals.ts";
+import { quoteValue } from "../../scenarios/workloads/texts.ts";
 import { durationText, secondsText } from "../host/html.ts";
 import { changeText, type Divergence } from "./divergence.ts";
-import { faultSteps, restartsAfter, type Span, type TimedStep } from "./history/fault-steps.ts";
+import { explainingCallsOf, remarkOn, spansOf } from "./history/evidence-calls.ts";
+import { faultSteps, restartsAfter, type TimedStep } from "./history/fault-steps.ts";
 import { logSteps } from "./history/log-steps.ts";
+import type { Span } from "./history/near-faults.ts";
 import { type TitleOf, titlesIn } from "./history/node-titles.ts";
 import { type OperationPair, pairOperations } from "./history/pairs.ts";
 import { withCredibleTerms } from "./history/polled-roles.ts";
@@ -56,11 +59,14 @@ export function storyOfHistory(
   if (violation.handledCall !== undefined) effects.set(violation.handledCall, "because this call broke the rule");
   const titleOf = titlesIn(history);
   const hasUnit = ownTimesOf(history) === undefined;
-  const stepOf = (pair: OperationPair): TimedStep => callStep(pair, titleOf, effects.get(pair.call.id), hasUnit);
+  const stepOf = (pair: OperationPair): TimedStep =>
+    callStep(pair, titleOf, effects.get(pair.call.id) ?? remarkOn(pair.call.id, violation), hasUnit);
   const finalRead = finalReadOf(history, pairs, violation);
   const calls = [...violation.calls, violation.losses?.lastCall, finalRead?.call.id, refused?.write];
   const handled = pairs.find(({ call }) => call.id === violation.handledCall);
-  const evidence = pairs.filter((pair) => pair === handled || calls.includes(pair.call.id)).slice(-evidenceMax);
+  const named = pairs.filter((pair) => pair === handled || calls.includes(pair.call.id)).slice(-evidenceMax);
+  const explaining = explainingCallsOf(violation);
+  const evidence = pairs.filter((pair) => named.includes(pair) || explaining.includes(pair.call.id));
   const watches = violation.watches.slice(0, 2).flatMap((watch) => watchSteps(history, watch, violation));
   const origin = divergence === undefined ? [] : originSteps(divergence, stepOf);
   const ofMember = [
@@ -90,8 +96,13 @@ export function storyOfHistory(
     others.length <= otherCallsMax && !isCycle && !isOfStart
       ? others
       : [...compactionBehind(violation, others), ...open];
-  const span = (loss && spanOf(loss, history)) ?? { fromMs: 0, toMs: endMs };
   const { member } = violation;
+  const isOfAnswers = isCycle || (violation.wrongAnswer ?? violation.suspects ?? violation.order) !== undefined;
+  const spans = isOfAnswers && loss === undefined && evidence.length > 0 ? spansOf(evidence, violation) : undefined;
+  const fromMs = spans === undefined ? 0 : Math.min(...spans.map((it) => it.fromMs));
+  const span = (loss && spanOf(loss, history)) ?? { fromMs, toMs: endMs };
+  const [right, wrong] = [violation.calls.at(-2), violation.calls.at(-1)];
+  const blamed = spans && new FaultEvidence(history).latestFaultOf({ right, wrong });
   const members =
     member === undefined ? evidence.map(({ call, returned }) => returned?.answeredBy ?? call.member) : [member];
   // With revisions, the cause can name any crash before the evidence, because damaged data shows only when it is read.
@@ -99,16 +110,18 @@ export function storyOfHistory(
   const earlierEnds = earlierEndSteps(history, violation, harms);
   const namedMs = [
     ...(loss ? [...faultTimesOf(loss), ...laterLossTimesOf(loss, members[0], history, endMs)] : []),
+    ...(blamed ? [blamed.fromMs, blamed.toMs].filter((ms) => ms <= endMs) : []),
     ...earlierEnds.flatMap((end) => diskErrorTimeOf(end, history) ?? []),
   ];
-  const faults = faultSteps(history, { planned, isShrunk, member, namedMs, harms, ...span });
+  const faults = faultSteps(history, { planned, isShrunk, member, namedMs, harms, spans, ...span });
+  const firstFault = faults.find(({ isDetail }) => !isDetail);
   // The states of the nodes show an election more exactly than a poll does.
   const elections = violation.changes ? [] : electionSteps(history, { toMs: span.toMs, members, trace });
   const lastMs = history.findLast((event) => event.type !== "meta")?.atMs ?? 0;
   const logs =
-    isCycle && faults.length === 0
+    isCycle && firstFault === undefined
       ? []
-      : logSteps(violation, { trace, members, titleOf, fromMs: faults[0]?.atMs ?? 0, toMs: Math.min(endMs, lastMs) });
+      : logSteps(violation, { trace, members, titleOf, fromMs: firstFault?.atMs ?? 0, toMs: Math.min(endMs, lastMs) });
   const steps: TimedStep[] = [
     ...faults,
     ...earlierEnds,
@@ -127,7 +140,7 @@ export function storyOfHistory(
   return steps
     .sort((a, b) => a.atMs - b.atMs)
     .map((step) => {
-      const beliefs = statesAt(history, step.atMs);
+      const beliefs = step.isDetail ? undefined : statesAt(history, step.atMs);
       return beliefs === undefined ? step : { ...step, beliefs };
     });
 }
@@ -361,5 +374,5 @@ function replyText({ created, canceled, compactRevision, revision, events }: Wat
   if (canceled) return `is canceled${compactRevision > 0 ? `: compacted at revision ${compactRevision}` : ""}`;
   if (created) return `is created at revision ${revision}`;
   if (events.length === 0) return `is told that it has all events up to revision ${revision}`;
-  return `receives ${listText(events.map(({ type, kv }) => `${type} ${quoteBytes(kv.key)} (revision ${kv.modRevision})`))}`;
+  return `receives ${listText(events.map(({ type, kv }) => `${type} ${quoteValue(kv.key)} (revision ${kv.modRevision})`))}`;
 }

@@ -36,7 +36,7 @@ export function lossesText(
   const end =
     then === undefined
       ? hasFaults && since + within + earlier === ""
-        ? " No single fault explains that."
+        ? " No fault lasted through that time or followed soon after it."
         : ""
       : ` ${link} ${then}.`;
   return `${subject} acknowledged ${when}${since}${within}.${end}${earlier}`;

@@ -1,6 +1,7 @@
 /*
  * Says what a run proves about the faults that its violation needs.
  */
+import { counted } from "../../core/text.ts";
 import type { Violation } from "../../scenarios/check/verdict.ts";
 import type { HistoryEvent } from "../../scenarios/history/history.ts";
 import { madeFaults } from "../../scenarios/history/made-faults.ts";
@@ -28,7 +29,7 @@ export function noFaultText(violation: Violation, history: readonly HistoryEvent
 }
 
 /** For a loss in a run that is not shrunk. Undefined if the steps have each fault between the write and its read. */
-export function otherFaultsText(
+export function laterFaultsText(
   violation: Violation,
   history: readonly HistoryEvent[],
   steps: readonly StoryStep[],
@@ -42,6 +43,12 @@ export function otherFaultsText(
     ? undefined
     : `The steps leave out ${amountText(length, "later fault")}, which may be the reason instead.`;
 }
+
+/** Undefined if the steps leave out none. */
+export const otherFaultsText = ({ length }: readonly StoryStep[]): string | undefined =>
+  length === 0
+    ? undefined
+    : `The steps leave out ${counted(length, "other fault or repair", "other faults and repairs")}.`;
 
 const faultTimesOf = (history: readonly HistoryEvent[]): number[] =>
   madeFaults(history).flatMap(({ fault, atMs }) => (isRepairName(fault) ? [] : atMs));

@@ -8,7 +8,7 @@ import { basename, join, resolve } from "node:path";
 import { messageOf, shellWord } from "../../core/text.ts";
 import type { HistoryEvent } from "../../scenarios/history/history.ts";
 import type { TraceEvent } from "../../scenarios/history/trace.ts";
-import { upgradedEvent } from "../../scenarios/history/upgrade.ts";
+import { upgradedEvent, withoutInventedRoles } from "../../scenarios/history/upgrade.ts";
 import { type AnyPlan, isStepPlan } from "../../scenarios/plan/any-plan.ts";
 import { fromStored, parseJson, splitReleases } from "../../scenarios/plan/plan-format.ts";
 import { isRecord } from "../../scenarios/shape.ts";
@@ -59,7 +59,12 @@ export function readRun(path: string): StoredRun {
   const trace = isTraced ? files.json("trace.json", isTrace, "The picture has no messages.") : undefined;
   const run = { ...upgradedRun(result), plan, history, ...(trace && { trace }) };
   const upgraded =
-    shrunk && upgradedRun({ ...shrunk, plan: fromStored(shrunk.plan), history: shrunk.history.map(upgradedEvent) });
+    shrunk &&
+    upgradedRun({
+      ...shrunk,
+      plan: fromStored(shrunk.plan),
+      history: withoutInventedRoles(shrunk.history.map(upgradedEvent)),
+    });
   return { run, shrunk: upgraded, steps, missing: files.missing };
 }
 
@@ -104,7 +109,7 @@ class RunFiles {
     if (calls < operations)
       this.missing.push(`history.jsonl has only ${countText(calls)} of ${amountText(operations, "call")}.`);
     else if (lostLines > 0) this.missing.push(`history.jsonl lacks ${amountText(lostLines, "line")}.`);
-    return history;
+    return withoutInventedRoles(history);
   }
 
   #text(name: string, consequence: string): string | undefined {

@@ -7,6 +7,8 @@ import { counted } from "../../core/text.ts";
 import { allChecks } from "../../scenarios/check/all.ts";
 import { type CheckResult, hasEvidence, type Violation } from "../../scenarios/check/verdict.ts";
 import { returnText, watchText } from "../../scenarios/history/operation-text.ts";
+import { linesOfOutputs } from "../explain/explanation.ts";
+import { evidenceCallsOf } from "../explain/history/evidence-calls.ts";
 import { pairOperations } from "../explain/history/pairs.ts";
 import { callerOf, type ShownEvent, watcherOf } from "../explain/history/shown-history.ts";
 import { ownTimesOf } from "../explain/history/summary.ts";
@@ -70,7 +72,8 @@ const evidenceColumns = {
   answer: "mono",
 } as const;
 
-function violationBlock({ rule, text, calls, watches }: Violation, history: readonly ShownEvent[], isTold: boolean) {
+function violationBlock(violation: Violation, history: readonly ShownEvent[], isTold: boolean) {
+  const [{ rule, text, watches, wrongAnswer }, calls] = [violation, evidenceCallsOf(violation)];
   const [callIds, watchIds] = [new Set(calls.slice(0, evidenceShownMax)), new Set(watches.slice(0, evidenceShownMax))];
   const pairs = pairOperations(history.filter((event) => "id" in event && callIds.has(event.id)));
   const opens = history.filter((event) => event.type === "watchOpen").filter(({ watch }) => watchIds.has(watch));
@@ -95,7 +98,9 @@ function violationBlock({ rule, text, calls, watches }: Violation, history: read
     ]),
   ];
   const left = Math.max(0, calls.length - evidenceShownMax) + Math.max(0, watches.length - evidenceShownMax);
-  const [sentence = "", ...details] = text.split("\n");
+  const [sentence = "", ...details] = [text, ...linesOfOutputs(isTold ? undefined : wrongAnswer)]
+    .join("\n")
+    .split("\n");
   return [
     `<p><b>${escapeHtml(rule)}</b>: ${isTold ? "see the top of this page" : escapeHtml(sentence)}</p>`,
     details.length === 0 ? "" : `<pre>${escapeHtml(details.join("\n"))}</pre>`,

@@ -10,7 +10,7 @@ import type { RunResult } from "../../scenarios/verdict/run-result.ts";
 import { linesOfCluster } from "../explain/cluster-text.ts";
 import { likelyCausesOf, recordOf } from "../explain/drill-record.ts";
 import { drillTrialText } from "../explain/drill-trial.ts";
-import { type ExplainedSummary, firstViolationOf, linesOfSteps } from "../explain/explanation.ts";
+import { type ExplainedSummary, firstViolationOf, linesOfOutputs, linesOfSteps } from "../explain/explanation.ts";
 import { heldChecksOf } from "../explain/held-text.ts";
 import { logLinesOf } from "../explain/history/log-steps.ts";
 import { impactTable } from "../explain/impact-table.ts";
@@ -57,7 +57,7 @@ const sectionOf = (title: string, items: readonly string[]): string =>
 export function issueTextOf(summary: ExplainedSummary, shrunk: RunResult<AnyPlan>): string | undefined {
   const { explanation, drill, tool } = summary;
   if (explanation === undefined || !isGuestPlan(shrunk.plan)) return undefined;
-  const { name, sentence, origin, advice, steps, cause } = explanation;
+  const { name, sentence, outputs, origin, advice, steps, cause } = explanation;
   const stacks = [firstViolationOf(shrunk)?.stack, shrunk.goroutines].filter((it) => it !== undefined);
   const endMs = Math.max(...steps.map(({ atMs = 0 }) => atMs));
   const logs = [...Map.groupBy(logLinesOf(shrunk.trace ?? [], endMs), ({ member }) => member)].flatMap(
@@ -80,6 +80,7 @@ export function issueTextOf(summary: ExplainedSummary, shrunk: RunResult<AnyPlan
   return `${[
     `# ${lightMarkdownText(name.replace(/^./, (letter) => letter.toUpperCase()))}`,
     ...[sentence, origin, advice].flatMap((it) => (it === undefined ? [] : lightMarkdownText(it))),
+    ...(outputs === undefined ? [] : [codeBlock(linesOfOutputs(outputs).join("\n"))]),
     Object.entries(facts)
       .map(([label, text]) => `- **${label}:** ${lightMarkdownText(text)}`)
       .join("\n"),

@@ -47,7 +47,7 @@ details { margin: 12px 0; } summary { cursor: pointer; font-weight: 600; }
 .quiet, footer { color: var(--quiet); } footer { margin-top: 40px; font-size: 12.5px; }
 .head { display: flex; align-items: center; gap: 4px 12px; flex-wrap: wrap; }
 .promise { margin: 0; } .promise::first-letter { text-transform: uppercase; }
-.sentence { font-size: 15px; margin: 6px 0; }
+.sentence { font-size: 15px; margin: 6px 0; } .outputs { margin: 6px 0; white-space: pre-wrap; overflow-wrap: anywhere; }
 .badge { display: inline-block; padding: 2px 12px; border-radius: 999px; font-weight: 650; color: #fff; white-space: nowrap; }
 .badge.holds { background: #00735a; } .badge.violated { background: #b93c00; } .badge.unknown { background: #8a5f00; }
 .word { font-weight: 650; white-space: nowrap; } .violation .word { white-space: normal; }
@@ -95,7 +95,7 @@ const picture = `
 .picture details { margin: 4px 0; } .story { list-style: none; margin: 0; padding: 0; }
 .story li { display: flex; gap: 8px; padding: 3px 6px 3px 4px; border-radius: 5px; }
 .story .number { flex: none; width: 17px; height: 17px; border-radius: 50%; background: var(--text); color: var(--ground); font-size: 10px; line-height: 17px; font-weight: 700; text-align: center; }
-.story .fault { background: var(--shade); } .story .evidence { background: var(--wash); box-shadow: inset -3px 0 var(--evidence); border-radius: 5px 0 0 5px; } .story .evidence .number { background: var(--evidence); }
+.story .wrong { font-weight: 650; } .story .fault { background: var(--shade); } .story .evidence { background: var(--wash); box-shadow: inset -3px 0 var(--evidence); border-radius: 5px 0 0 5px; } .story .evidence .number { background: var(--evidence); }
 .order { margin: 0; padding-left: 34px; font-size: 12.5px; } .order li::marker { color: var(--quiet); }
 .rejected { list-style: "✗  "; padding-left: 22px; } .rejected li::marker, .picture .rejected small { color: var(--violated); font-size: 12px; }
 .diagram { display: block; width: 100%; font-size: 11px; } .picture .narrow { display: none; }

@@ -1,7 +1,7 @@
 /*
  * What the members believe about themselves at one moment, as one line.
  */
-import type { RoleEvent } from "./history.ts";
+import type { FaultEvent, RoleEvent } from "./history.ts";
 
 /** Members that believe the same are named together: `n1: leader in term 2 · n2 n3: follower in term 3`. */
 export function beliefsText(beliefs: Iterable<readonly [member: string, belief: string]>): string {
@@ -16,3 +16,7 @@ export function roleText({ role, term }: Pick<RoleEvent, "role" | "term">): stri
   const name = role === "preCandidate" ? "pre-candidate" : role;
   return term === 0 || role === "down" || role === "paused" ? name : `${name} in term ${term}`;
 }
+
+/** Whether that member runs again after the event, if it was paused. A server without roles records none then. */
+export const endsPause = ({ fault, members, result }: FaultEvent, member: string): boolean =>
+  result === "done" && (fault === "healAll" || (fault === "resume" && members.includes(member)));

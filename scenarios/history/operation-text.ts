@@ -30,9 +30,9 @@ export function opText(op: Op | undefined): string {
 
 /** `"a"`, `["a", "b")`, `keys ≥ "a"`, `all keys`. */
 function rangeText(range: { readonly key: string; readonly rangeEnd?: string }): string {
-  if (range.rangeEnd === undefined) return quoteBytes(range.key);
-  if (range.rangeEnd === "\0") return range.key === "\0" ? "all keys" : `keys ≥ ${quoteBytes(range.key)}`;
-  return `[${quoteBytes(range.key)}, ${quoteBytes(range.rangeEnd)})`;
+  if (range.rangeEnd === undefined) return quoteValue(range.key);
+  if (range.rangeEnd === "\0") return range.key === "\0" ? "all keys" : `keys ≥ ${quoteValue(range.key)}`;
+  return `[${quoteValue(range.key)}, ${quoteValue(range.rangeEnd)})`;
 }
 
 /** The request of a client. */
@@ -52,7 +52,7 @@ export function operationText(operation: Operation): string {
         .join(" ");
     case "put":
       return [
-        `put ${quoteBytes(operation.key)}`,
+        `put ${quoteValue(operation.key)}`,
         operation.ignoreValue ? " keeping its value" : ` = ${quoteValue(operation.value)}`,
         operation.ignoreLease ? " keeping its lease" : "",
         operation.lease ? ` lease ${operation.lease}` : "",
@@ -122,7 +122,7 @@ export function kvText(kv: HistoryKeyValue | undefined, other?: HistoryKeyValue)
   }
   const numbers = fields.length === 0 ? "" : ` (${fields.join(", ")})`;
   const value = other === undefined ? quoteValue(kv.value) : valueBeside(kv.value, other.value);
-  return `${quoteBytes(kv.key)} = ${value}${numbers}`;
+  return `${quoteValue(kv.key)} = ${value}${numbers}`;
 }
 
 /** Joins the first few texts, and counts the others. */

@@ -37,7 +37,7 @@ export class ActiveFaults {
 
   /** @returns whether it ends a fault, at least for one member */
   note({ name, members }: NamedFault, atMs: number): boolean {
-    // A repair of the network or of a nemesis names no members. These name all that they have repaired.
+    // A repair of the network names no members. These name all that they have repaired.
     if (members.length === 0 && repairsOfNodes.includes(name)) return false;
     let hasRepaired = false;
     const repair = repairOf(name);
@@ -72,9 +72,7 @@ export function faultPeriodsOf(history: readonly HistoryEvent[]): FaultPeriod[] 
   return active.periodsUntil(Number.POSITIVE_INFINITY).sort((a, b) => a.fromMs - b.fromMs);
 }
 
-/** Jepsen's nemesis calls its faults "start" or "start-partition", and their repairs "stop" or "stop-partition". */
 function repairOf(name: string): string | undefined {
   if (isFaultName(name)) return faultTable[name].repair;
-  if (name === outageFault) return "healAll";
-  return /^start\b/.test(name) ? name.replace("start", "stop") : undefined;
+  return name === outageFault ? "healAll" : undefined;
 }

@@ -221,6 +221,10 @@ export interface StoryStep {
   readonly beliefs?: string;
   /** The step is part of the contradiction. */
   readonly isEvidence?: true;
+  /** Of the evidence, this call got the wrong answer. */
+  readonly isWrong?: true;
+  /** It is far from the evidence, so only `--verbose` shows it. */
+  readonly isDetail?: true;
   /** The call or watch of the history that the step describes. */
   readonly call?: number;
   readonly watch?: number;

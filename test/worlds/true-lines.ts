@@ -133,6 +133,22 @@ export function blameMistakesOf({ suspects }: Pick<Violation, "suspects">, histo
   return suspects.flatMap((read) => (isAmbiguous && !holdsWith([read]) ? `the read ${read} is wrong by itself` : []));
 }
 
+/** A wrong answer has two different outputs, and each of its calls is a step. Only its own call is marked as wrong. */
+export function answerMistakesOf(
+  { wrongAnswer }: Pick<Violation, "wrongAnswer">,
+  steps: readonly StoryStep[],
+  outputs: { readonly expected: string; readonly received: string } | undefined,
+): string[] {
+  if (wrongAnswer === undefined) return outputs === undefined ? [] : ["has outputs without a wrong answer"];
+  const { call, related = [] } = wrongAnswer;
+  const marked = steps.flatMap((step) => (step.isWrong ? step.call : []));
+  return [
+    ...(outputs?.expected === outputs?.received ? [`expects what it has received: ${outputs?.received}`] : []),
+    ...(`${marked}` === `${call}` ? [] : [`marks the calls ${marked} as wrong, and not ${call}`]),
+    ...related.flatMap((it) => (steps.some((step) => step.call === it.call) ? [] : `call ${it.call} is no step`)),
+  ];
+}
+
 /** With revisions, a read is stale by itself if a client had seen a newer revision before its call. */
 export function stalenessMistakesOf({ calls }: Pick<Violation, "calls">, history: readonly HistoryEvent[]): string[] {
   const position = history.findLastIndex((event) => event.type === "call" && calls.includes(event.id));

@@ -25,6 +25,7 @@ import {
   withViolationFirst,
 } from "../../scenarios/verdict/signature/signatures.ts";
 import {
+  answerMistakesOf,
   blameMistakesOf,
   causeMistakesOf,
   eventMistakesOf,
@@ -89,7 +90,7 @@ export function expectTrueSteps(
 
 function mistakesOf(run: RunResult, { cause, violation }: Finding, lines: readonly LogLine[]): string[] {
   const { history, trace = [], plan, lastStep } = run;
-  const { name, steps } = explanationOf(run) ?? expect.unreachable();
+  const { name, steps, outputs } = explanationOf(run) ?? expect.unreachable();
   const last = lastStep && steps.at(-1);
   const ofHistory = steps.filter((step) => step !== last);
   const hasRevisions = history.some((event) => event.type === "meta" && event.startRevision !== unreported);
@@ -100,6 +101,7 @@ function mistakesOf(run: RunResult, { cause, violation }: Finding, lines: readon
     ...faultMistakesOf(steps, history, { isComplete: false }),
     ...causeMistakesOf(cause, steps, plan.members.length),
     ...blameMistakesOf(violation, history),
+    ...answerMistakesOf(violation, steps, outputs),
     ...(hasRevisions && name === "stale read" ? stalenessMistakesOf(violation, history) : []),
   ];
 }
@@ -119,8 +121,10 @@ function expectCompleteSteps(whole: RunResult, name: string): void {
   const run = { ...whole, shrinking: { parts: 1, partsBefore: 1 } };
   const [explanation, violation] = [explanationOf(run) ?? expect.unreachable(), firstViolationOf(run)];
   const { history } = run;
-  const { steps } = explanation;
-  expect.soft(faultMistakesOf(steps, history), `${name}: the steps have the faults of the history`).toEqual([]);
+  const { steps, otherFaults = [] } = explanation;
+  expect
+    .soft(faultMistakesOf([...steps, ...otherFaults], history), `${name}: the steps have the faults of the history`)
+    .toEqual([]);
 
   const evidence = steps.flatMap(({ call, isEvidence }) => (isEvidence && call) || []);
   const drawn = selectEvents(runEventsOf(shownHistoryOf(history), run.trace), { violation, steps, rowsMax: 30 });

@@ -1,7 +1,7 @@
 /*
- * The faults among the steps of a history. A shrunk run needs each of its faults, so all of them are steps. Of a longer
- * run, the steps have the last faults, those that still last, those of the members that failed, and those that the
- * cause can name.
+ * The faults among the steps of a history. A shrunk run needs each of its few faults, so all of them are steps. Of any
+ * other run, the steps have those that the cause can name, and those near the calls of a wrong answer. Without such
+ * calls, they have the last faults, those that still last, and those of the members that failed. The others are details.
  */
 
 import type { FaultEvent, HistoryEvent } from "../../../scenarios/history/history.ts";
@@ -20,15 +20,11 @@ import { faultPeriodsOf } from "../../../scenarios/verdict/fault-periods.ts";
 import type { StoryStep } from "../../../scenarios/verdict/run-result.ts";
 import { crashesIn, crashTextOf, jointCrashMs } from "../../../scenarios/verdict/signature/crashes.ts";
 import { idleFaultsOf, replacedAtOnce } from "./idle-faults.ts";
+import { faultsNear, type Span } from "./near-faults.ts";
 import { titlesIn } from "./node-titles.ts";
 
 /** A history has a time for each step. */
 export type TimedStep = StoryStep & { readonly atMs: number };
-
-export interface Span {
-  readonly fromMs: number;
-  readonly toMs: number;
-}
 
 /** Its span is the time that concerns the violation. */
 export interface FaultChoice extends Span {
@@ -41,26 +37,33 @@ export interface FaultChoice extends Span {
   readonly member: string | undefined;
   /** The times of the faults to which the explanation refers. */
   readonly namedMs?: readonly number[];
+  /** The times of the calls that show a wrong answer, with the most important one first. */
+  readonly spans?: readonly Span[] | undefined;
 }
 
 const lastFaultsMax = 6;
 /** Up to this number, all faults are steps. */
 const fewFaultsMax = 10;
+/** A run with more has been shrunk only in part. */
+const shrunkFaultsMax = 14;
 /** A run can have hundreds of stalls, so they are counted apart from the other faults. */
 const stallsMax = 3;
 
 export function faultSteps(history: readonly HistoryEvent[], choice: FaultChoice): TimedStep[] {
-  const { planned, isShrunk, member, namedMs = [], harms = choice } = choice;
+  const { planned, isShrunk, member, namedMs = [], harms = choice, spans } = choice;
   const idle = idleFaultsOf(history);
   const sources = sourcesOf(history, planned);
   const events = [...sources.keys()].filter((event) => !idle.has(event) && tellsOfPlan(event));
   const within = ({ fromMs, toMs }: Span) => events.filter(({ atMs }) => fromMs <= atMs && atMs <= toMs);
   const inSpan = within(choice);
+  const listed = isShrunk
+    ? [...events.filter(({ site }) => site === undefined), ...lastStallsOf(events, sources)]
+    : within({ fromMs: 0, toMs: choice.toMs }).filter(({ site, result }) => site === undefined && result === "done");
   const told = new Set(
-    isShrunk
-      ? [...events.filter(({ site }) => site === undefined), ...lastStallsOf(events, sources)]
+    isShrunk && listed.length <= shrunkFaultsMax
+      ? listed
       : [
-          ...chosenOf(inSpan, member),
+          ...(spans === undefined ? chosenOf(inSpan, member) : faultsNear(events, spans)),
           ...lastOfEachHarm(within(harms), history),
           ...lateCallsDuring(choice, events),
           ...events.filter(({ atMs, result }) => result === "done" && namedMs.includes(atMs)),
@@ -86,9 +89,13 @@ export function faultSteps(history: readonly HistoryEvent[], choice: FaultChoice
     const fault = sources.get(event);
     return skipsLosses && fault && "powerLoss" in fault ? { ...fault, powerLoss: event.powerLoss === true } : fault;
   };
+  const all = new Set([...told, ...listed]);
   return events
-    .filter((event) => told.has(event))
-    .map((event) => ({ atMs: event.atMs, kind: "fault", text: textOf(titled(event), madeOf(event)) }));
+    .filter((event) => all.has(event))
+    .map((event) => {
+      const text = textOf(titled(event), madeOf(event));
+      return { atMs: event.atMs, kind: "fault", text, ...(!told.has(event) && { isDetail: true }) };
+    });
 }
 
 /** The other events follow the end of the run, or are about a setting or a needless repair. */

@@ -9,12 +9,17 @@ import { type ShownEvent, storeLane } from "./shown-history.ts";
 const outcomes = { ok: "ok", fail: "failed", info: "unknown" } as const;
 
 /** A history without times gets one millisecond for each event. @param mask see `shownHistoryOf` */
-export function shownEventsOfJepsen(calls: JepsenCalls, mask: Mask = (text) => text): ShownEvent[] {
+export function shownEventsOfJepsen(
+  calls: JepsenCalls,
+  mask: Mask = (text) => text,
+  isShown = (_id: number) => true,
+): ShownEvent[] {
   const clients = new Map<string, number>();
   const placed = calls.nemesis.map(({ position, atMs = position, text }): Placed => {
     return [position, { type: "fault", atMs, fault: "nemesis", members: [], result: "done", detail: mask(text) }];
   });
   for (let index = 0; index < calls.length; index++) {
+    if (!isShown(calls.id(index))) continue;
     const call = calls.at(index);
     const client = clients.get(call.process) ?? clients.size + 1;
     clients.set(call.process, client);
@@ -22,9 +27,6 @@ export function shownEventsOfJepsen(calls: JepsenCalls, mask: Mask = (text) => t
   }
   return placed.sort(([a], [b]) => a - b).map(([, event]) => event);
 }
-
-/** ":start-partition :majority" → "start-partition". */
-export const nemesisAction = (detail: string): string => /[\w-]+/.exec(detail)?.[0] ?? "";
 
 type Placed = readonly [position: number, event: ShownEvent];
 

@@ -3,7 +3,8 @@
  * member is "unseen" until its first event. Where roles are polled, it is also "unseen" from the start of its process until
  * it has answered, and for the time in which it can have changed its role unnoticed.
  */
-import type { FaultEvent, HistoryEvent } from "../../../scenarios/history/history.ts";
+import { endsPause } from "../../../scenarios/history/beliefs.ts";
+import type { HistoryEvent } from "../../../scenarios/history/history.ts";
 import { isPolled, pollLagMsMax, startsAsFollower } from "./polled-roles.ts";
 import type { ShownEvent } from "./shown-history.ts";
 
@@ -21,10 +22,6 @@ export interface MemberLane {
   readonly name: string;
   readonly spans: readonly MemberSpan[];
 }
-
-/** Whether that member runs again after the event, if it was paused. */
-export const endsPause = ({ fault, members, result }: FaultEvent, member: string): boolean =>
-  result === "done" && (fault === "healAll" || (fault === "resume" && members.includes(member)));
 
 /** In the order of the member list of the history; members added later follow in order of their first event. */
 export function memberLanes(history: readonly (HistoryEvent | ShownEvent)[], endMs: number): MemberLane[] {
@@ -48,8 +45,6 @@ export function memberLanes(history: readonly (HistoryEvent | ShownEvent)[], end
     lane.state = state;
     lane.term = nextTerm;
   };
-  /** The last role of each member other than "paused". */
-  const answers = new Map<string, MemberState>();
   const meta = history.find((event) => event.type === "meta");
   for (const event of history) {
     switch (event.type) {
@@ -58,13 +53,6 @@ export function memberLanes(history: readonly (HistoryEvent | ShownEvent)[], end
         break;
       case "role": {
         const { state, sinceMs } = laneOf(event.member);
-        // The simulator ends the pause of a store's node with "follower" if it knows no role. No node has answered that.
-        const endsSimulatedPause = state === "paused" && meta?.world === "sim" && isPolled(event, meta);
-        if (endsSimulatedPause && event.role === "follower" && answers.get(event.member) !== "follower") {
-          become(event.member, event.atMs, "unseen", undefined);
-          break;
-        }
-        if (event.role !== "paused") answers.set(event.member, event.role);
         const hasChanged = state !== event.role && (state === "leader" || state === "follower");
         const doubtMs = Math.max((sinceMs + event.atMs) / 2, event.atMs - pollLagMsMax);
         if (hasChanged && isPolled(event, meta)) become(event.member, doubtMs, "unseen", undefined);
@@ -72,7 +60,6 @@ export function memberLanes(history: readonly (HistoryEvent | ShownEvent)[], end
         break;
       }
       case "life":
-        if (event.event === "ended") answers.delete(event.member);
         if (event.event === "ended") become(event.member, event.atMs, "down", undefined);
         else if (startsAsFollower(meta)) become(event.member, event.atMs, "follower", undefined);
         // The process may have answered before its start was recorded.

@@ -3,7 +3,7 @@
  * so it is shown as that, and never as a state.
  */
 
-import { beliefsText, roleText } from "../../../scenarios/history/beliefs.ts";
+import { beliefsText, endsPause, roleText } from "../../../scenarios/history/beliefs.ts";
 import type { HistoryEvent, RoleEvent } from "../../../scenarios/history/history.ts";
 import { unreported } from "../../../scenarios/history/operations.ts";
 import type { TraceEvent } from "../../../scenarios/history/trace.ts";
@@ -73,6 +73,9 @@ export function statesAt(history: readonly HistoryEvent[], atMs: number): string
   for (const event of history) {
     if (event.type === "meta" || event.atMs > atMs) continue;
     if (event.type === "role") states.set(event.member, isPolled(event, meta) ? running : roleText(event));
+    if (event.type === "fault")
+      for (const [member, state] of states)
+        if (state === "paused" && endsPause(event, member)) states.set(member, running);
     if (event.type !== "life") continue;
     if (event.event === "ended") states.set(event.member, "down");
     else if ((states.get(event.member) ?? "down") === "down")

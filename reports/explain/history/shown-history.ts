@@ -11,7 +11,7 @@ import type {
   WatchOpenEvent,
   WatchReplyEvent,
 } from "../../../scenarios/history/history.ts";
-import { operationText, quoteBytes, returnText } from "../../../scenarios/history/operation-text.ts";
+import { operationText, returnText } from "../../../scenarios/history/operation-text.ts";
 import { type Mask, withMask } from "../../../scenarios/secrets/mask.ts";
 import { quoteValue } from "../../../scenarios/workloads/texts.ts";
 import { withCredibleTerms } from "./polled-roles.ts";
@@ -68,8 +68,8 @@ export function watchReplyText({ canceled, created, compactRevision, revision, e
     .slice(0, eventsShownMax)
     .map(({ type, kv }) =>
       type === "put"
-        ? `put ${quoteBytes(kv.key, 32)} = ${quoteValue(kv.value, 32)} @${kv.modRevision}`
-        : `delete ${quoteBytes(kv.key, 32)} @${kv.modRevision}`,
+        ? `put ${quoteValue(kv.key, 32)} = ${quoteValue(kv.value, 32)} @${kv.modRevision}`
+        : `delete ${quoteValue(kv.key, 32)} @${kv.modRevision}`,
     );
   const more = events.length - shown.length;
   return `${shown.join(", ")}${more > 0 ? `, … ${more} more` : ""}`;

@@ -11,8 +11,9 @@ import { returnText, watchText } from "../../../scenarios/history/operation-text
 import type { TraceEvent } from "../../../scenarios/history/trace.ts";
 import { isRepairName } from "../../../scenarios/plan/faults/faults.ts";
 import { ActiveFaults, asOutage, type FaultPeriod } from "../../../scenarios/verdict/fault-periods.ts";
-import { nemesisAction } from "./jepsen-events.ts";
+import { evidenceCallsOf } from "./evidence-calls.ts";
 import { type MemberLane, memberLanes } from "./members.ts";
+import { nemesisAction, nemesisFaultsOf } from "./nemesis.ts";
 import { pairOperations, type ShownPair } from "./pairs.ts";
 import { programText, type ShownEvent, watcherOf, watchReplyText } from "./shown-history.ts";
 import { endMsOf, ownTimesOf } from "./summary.ts";
@@ -90,7 +91,7 @@ export function timelineOf(
   const endMs = Math.max(1, endMsOf(history));
   const pairs = pairOperations(history);
   const evidence = {
-    calls: new Set(checks.flatMap((check) => check.violations.flatMap(({ calls }) => calls))),
+    calls: new Set(checks.flatMap((check) => check.violations.flatMap(evidenceCallsOf))),
     watches: new Set(checks.flatMap((check) => check.violations.flatMap(({ watches }) => watches))),
   };
   const every = Math.max(1, Math.ceil(pairs.length / operationsShownMax));
@@ -105,7 +106,7 @@ export function timelineOf(
     ownTimes: ownTimesOf(history),
     endMs,
     members: memberLanes(history, endMs),
-    faults: faultEventsOf(history).map((event) => (isRepairName(event.fault) ? { ...event, isRepair: true } : event)),
+    faults: faultEventsOf(history).map(markedFault),
     faultPeriods: faultPeriodsOf(history, endMs),
     phases: history.filter((event) => event.type === "phase").map(({ atMs, phase }) => ({ atMs, phase })),
     clients: clientLanes(shown, endMs, evidence.calls),
@@ -115,6 +116,12 @@ export function timelineOf(
     omitted: pairs.length - shown.length,
     sampledEvery: every,
   };
+}
+
+/** The mark of a nemesis has its action, such as ":kill". */
+function markedFault(event: FaultEvent): Timeline["faults"][number] {
+  if (event.fault === "nemesis") return { ...event, fault: `:${nemesisAction(event.detail) || "nemesis"}` };
+  return isRepairName(event.fault) ? { ...event, isRepair: true } : event;
 }
 
 /** A history records a setting that its target lacks as a skipped fault. The page lists it under "Not tested". */
@@ -166,10 +173,17 @@ export function withObservedEnds(timeline: Timeline, impacts: readonly FaultImpa
 
 function faultPeriodsOf(history: readonly ShownEvent[], endMs: number): FaultPeriod[] {
   const faults = new ActiveFaults();
-  for (const { fault: name, members, atMs, detail } of madeFaults(faultEventsOf(history)).map(asOutage)) {
-    faults.note({ name: name === "nemesis" ? nemesisAction(detail) : name, members }, atMs);
-  }
-  return faults.periodsUntil(endMs);
+  const events = faultEventsOf(history);
+  for (const { fault: name, members, atMs } of madeFaults(events).map(asOutage)) faults.note({ name, members }, atMs);
+  const ofNemesis = nemesisFaultsOf(events)
+    .filter(({ event, toMs }) => toMs > event.atMs)
+    .map(({ event, toMs }) => ({
+      name: nemesisAction(event.detail),
+      members: [],
+      fromMs: event.atMs,
+      toMs: Math.min(toMs, endMs),
+    }));
+  return [...faults.periodsUntil(endMs), ...ofNemesis];
 }
 
 const outcomeNumbers = { ok: 0, failed: 1, unknown: 2 } as const;

@@ -3,14 +3,13 @@
  * small scope only a trace.
  */
 
-import { roleText } from "../../../scenarios/history/beliefs.ts";
+import { endsPause, roleText } from "../../../scenarios/history/beliefs.ts";
 import type { FaultEvent, HistoryMeta, RoleEvent } from "../../../scenarios/history/history.ts";
 import { watchText } from "../../../scenarios/history/operation-text.ts";
 import type { Belief, TraceEvent } from "../../../scenarios/history/trace.ts";
 import { faultText } from "../../../scenarios/plan/faults/fault-text.ts";
 import { endOfProgram } from "../../../scenarios/targets/client/program-failure.ts";
 import { idleFaultsOf } from "../../explain/history/idle-faults.ts";
-import { endsPause } from "../../explain/history/members.ts";
 import { isPolled, startsAsFollower } from "../../explain/history/polled-roles.ts";
 import {
   callerOf,

@@ -21,6 +21,7 @@ import {
   explanationOf,
   extraLegend,
   firstViolationOf,
+  linesOfOutputs,
   shortened,
   withShortLeases,
 } from "../../explain/explanation.ts";
@@ -76,6 +77,7 @@ export function verdictHeading(run: PicturedRun, heading: "h1" | "h3"): Child {
   return [
     element("div", { class: "head" }, verdictBadge(run.verdict), element(heading, { class: "promise" }, name), rule),
     element("p", { class: "sentence" }, sentence),
+    explanation?.outputs && element("pre", { class: "outputs" }, linesOfOutputs(explanation.outputs).join("\n")),
     origin !== "" && element("p", { class: "finding" }, origin),
     explanation?.advice !== undefined && element("p", { class: "finding" }, explanation.advice),
     stack !== undefined && element("pre", { class: "stack" }, stack),
@@ -306,7 +308,9 @@ function stepList(
       step.kind !== "error" &&
       element(
         "li",
-        { class: `${step.kind}${step.isEvidence ? " evidence" : ""}${step.isExtra ? " extra" : ""}` },
+        {
+          class: `${step.kind}${step.isEvidence ? " evidence" : ""}${step.isWrong ? " wrong" : ""}${step.isExtra ? " extra" : ""}`,
+        },
         element("span", { class: "number" }, String(position + 1)),
         element(
           "div",

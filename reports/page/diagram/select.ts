@@ -82,7 +82,7 @@ export function selectEvents(events: readonly RunEvent[], subject: Subject): Sel
     for (const index of indexes) weighed[index] = (weighed[index] ?? 0) + weight;
   };
   const ordered = eventsOfCalls(earlier, [
-    ...(violation?.order?.last.map(({ call }) => call) ?? []),
+    ...(violation?.wrongAnswer?.related?.length ? [] : (violation?.order?.last.map(({ call }) => call) ?? [])),
     ...(violation?.openCalls ?? []),
   ]);
   add(evidence, weights.evidence);
@@ -100,8 +100,13 @@ export function selectEvents(events: readonly RunEvent[], subject: Subject): Sel
     [...stepNumbers.keys()].filter((index) => events[index]?.fault?.name === "nemesis"),
     weights.nemesisStep,
   );
-  const untoldStalls = [...earlier.keys()].filter((at) => earlier[at]?.fault?.name === "stall" && !stepNumbers.has(at));
-  add(untoldStalls, weights.routine);
+  // The steps of a wrong answer have each fault that is near it.
+  const isUntold = (at: number, { kind, fault }: RunEvent): boolean =>
+    !stepNumbers.has(at) && (violation?.wrongAnswer ? kind === "fault" : fault?.name === "stall");
+  add(
+    earlier.flatMap((event, at) => (isUntold(at, event) ? at : [])),
+    violation?.wrongAnswer ? weights.unrelated : weights.routine,
+  );
   if (violation === undefined)
     return { shown: heaviest(events, weighed, { rowsMax, favoursEnd: false }), evidence, stepNumbers };
   add(causesOf(events, evidence), weights.cause);
@@ -123,10 +128,14 @@ export function selectEvents(events: readonly RunEvent[], subject: Subject): Sel
   const chosenMessages = events.flatMap(({ isOfUser, isRoutine }, index) => (isOfUser && !isRoutine ? index : []));
   return {
     shown: [...new Set([...shown, ...chosenMessages])].sort((a, b) => a - b),
-    evidence: marked,
+    evidence: new Set([...marked].filter((index) => !onlyExplains(events[index], violation))),
     stepNumbers,
   };
 }
+
+/** Such a call is drawn, but not in the colour of the contradiction. */
+const onlyExplains = (event: RunEvent | undefined, { calls, wrongAnswer }: Violation): boolean =>
+  wrongAnswer?.related?.some(({ call }) => call === event?.call && !calls.includes(call)) === true;
 
 /** The events of all calls and watches that the explanation does not mention. Being close to the failure is no reason to draw them. */
 function unrelatedEvents(events: readonly RunEvent[], told: readonly number[], { isOfProgram }: Subject): number[] {

@@ -10,7 +10,12 @@ import { foreignAnswer, foreignCall, foreignFailure, foreignMeta, inOwnTimes, ty
 
 /** Times are the numbers of the events. @throws FormatError for a number that JSON would change */
 export function modelEventsOf(calls: JepsenCalls): HistoryEvent[] {
-  const events: TimedEvent[] = [];
+  const events = calls.nemesis.map(
+    ({ position, text }): TimedEvent => ({
+      time: position + 1,
+      event: { type: "fault", atMs: 0, fault: "nemesis", members: [], result: "done", detail: text },
+    }),
+  );
   const named = new Map<EdnValue, number>();
   for (let index = 0; index < calls.length; index++) {
     const jsonOfCall = (value: EdnValue): unknown =>

@@ -6,6 +6,7 @@ import { unreachable } from "../../../core/index.ts";
 import type { HistoryEvent } from "../../history/history.ts";
 import { type Fields, JsonRecords, type JsonSink } from "../../history/text/json-records.ts";
 import { FormatError, type RecordReader, shorten, TextFeed, UnreadableHistory } from "../../history/text/records.ts";
+import { withoutInventedRoles } from "../../history/upgrade.ts";
 import { JepsenCalls } from "../jepsen/calls.ts";
 import { EdnEvents, eventExample, isJepsenObject, jsonEvents, LogEvents } from "../jepsen/events.ts";
 import { ofCut } from "../jepsen/omissions.ts";
@@ -100,7 +101,7 @@ export class HistoryParser {
     switch (format) {
       case "faultline": {
         const events: HistoryEvent[] = [];
-        this.#contents = () => ({ type: "events", events });
+        this.#contents = () => ({ type: "events", events: withoutInventedRoles(events) });
         return (fields, line) => events.push(eventOf(fields, line));
       }
       case "kv-jsonl": {

@@ -206,6 +206,16 @@ export class FaultEvidence {
     );
   }
 
+  /** The fault that a cause names if no crash explains the wrong answer. */
+  latestFaultOf(calls: AnswerCalls): FaultPeriod | undefined {
+    const { rightMs, calledMs, toMs } = this.#timesOf(calls);
+    // The last of the final reads comes long after any fault, because they wait for the missing write.
+    return (
+      this.#periods.findLast((period) => isRecent(period, calledMs, toMs)) ??
+      this.#periods.findLast((period) => period.fromMs <= rightMs && rightMs <= period.toMs)
+    );
+  }
+
   /** The faults behind a wrong answer: a crash since the last right one, or else the latest fault. */
   ofAnswer(calls: AnswerCalls): string[] {
     const { rightMs, calledMs, toMs } = this.#timesOf(calls);
@@ -213,10 +223,7 @@ export class FaultEvidence {
       this.#crashes.filter(({ event }) => ms <= event.atMs && event.atMs <= toMs);
     if (crashesSince(rightMs).some((crash) => this.#wipingCrashes.includes(crash))) return listed(this.wipe);
     const since = listed(crashTextOf(crashesSince(rightMs)), ...this.#stepsBetween(rightMs, toMs));
-    // The last of the final reads comes long after any fault, because they wait for the missing write.
-    const latest =
-      this.#periods.findLast((period) => isRecent(period, calledMs, toMs)) ??
-      this.#periods.findLast((period) => period.fromMs <= rightMs && rightMs <= period.toMs);
+    const latest = this.latestFaultOf(calls);
     if (since.length > 0 || latest === undefined) return since;
     const ended = isOutage(latest) ? crashTextOf(crashesSince(latest.fromMs)) : undefined;
     return [ended ?? `${calledMs <= latest.toMs ? "during" : "after"} ${kindOf(latest)}`];

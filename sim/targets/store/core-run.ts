@@ -174,10 +174,10 @@ class CoreCluster {
   }
 
   #noteRole(core: Core, process: CoreProcess, position: number): void {
-    if (process.started === undefined || process.hasEnded) return;
+    if (core.isLeader === undefined || process.started === undefined || process.hasEnded) return;
     let leads: unknown;
     try {
-      leads = core.isLeader?.(process.started.node) ?? false;
+      leads = core.isLeader(process.started.node) ?? false;
       if (typeof leads !== "boolean")
         throw new TypeError(`it returns ${describeValue(leads)}; return true or false, without a promise`);
     } catch (thrown) {

@@ -61,13 +61,6 @@ export class StoreNode extends GuestNode {
     return [...this.#parts.sources, ...this.#hostFiles.flatMap((host) => host.sources)];
   }
 
-  /** Without `isLeader`, nothing else would end its role "paused". */
-  override resume(): boolean {
-    const wasPaused = super.resume();
-    if (wasPaused && this.belief === undefined) this.believe({ role: "follower", term: 0 });
-    return wasPaused;
-  }
-
   override kill(how: { readonly powerLoss: boolean }): string | undefined {
     const loss = super.kill(how);
     this.#parts.states?.ended?.(this.name);

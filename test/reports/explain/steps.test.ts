@@ -29,7 +29,9 @@ const fault = (fault: string, members: readonly string[] = [], detail = ""): Fau
   return { type: "fault", atMs: 0, fault, members, result: "done", detail };
 };
 const stepsOf = (history: readonly HistoryEvent[], planned: readonly PlannedFault[] = []): string[] =>
-  storyOfHistory(history, { rule: "r", text: "", calls: [], watches: [] }, planned).map(({ text }) => text);
+  storyOfHistory(history, { rule: "r", text: "", calls: [], watches: [] }, planned)
+    .filter(({ isDetail }) => !isDetail)
+    .map(({ text }) => text);
 const leadersOf = (history: readonly HistoryEvent[]): string[] =>
   memberLanes(shownHistoryOf(history), 1_000).flatMap(({ name, spans }) =>
     spans.filter(({ state, term }) => state === "leader" && term > 0).map(({ term }) => `${name} ${term}`),

@@ -45,5 +45,6 @@ test.each([
   ];
   history.sort((a, b) => a.atMs - b.atMs);
   const choice = { planned: [], isShrunk: false, member: undefined, fromMs: 100, toMs: 120 };
-  expect(faultSteps(history, choice).map(({ text }) => text)).toEqual(texts.map((it) => expect.stringContaining(it)));
+  const steps = faultSteps(history, choice).filter(({ isDetail }) => !isDetail);
+  expect(steps.map(({ text }) => text)).toEqual(texts.map((it) => expect.stringContaining(it)));
 });

@@ -269,7 +269,7 @@ describe.skipIf(process.env["CI"] !== "true" && executablePath === undefined)("i
     return open(file);
   }
 
-  test("the picture of a long Jepsen history has the latest faults, and an old one that still lasts", async () => {
+  test("the picture of a long Jepsen history has the active faults, also an old one", async () => {
     const event = (ms: number, process: number | string, type: string, f: string, value: number | string) =>
       `{:process ${process}, :type :${type}, :f :${f}, :value ${value}, :time ${ms * 1e6}}`;
     const nemesis = (ms: number, f: string) => ["nil", ms].map((value) => event(ms, ":nemesis", "info", f, value));
@@ -284,13 +284,10 @@ describe.skipIf(process.env["CI"] !== "true" && executablePath === undefined)("i
       ];
     });
     const page = await openViolated(lines.flat());
-    const [old, ...latest] = ["start-clock 600", "start 34500", "stop 37500", "start 40500"].map(
-      (it) => `nemesis: :${it}`,
-    );
-    const drawn = await page.locator(".picture .wide .row.fault title").allTextContents();
-    expect([drawn[0], ...drawn.slice(-3)]).toEqual([old, ...latest]);
+    const active = ["start-clock 600", "start 40500"].map((it) => `nemesis: :${it}`);
+    expect(await page.locator(".picture .wide .row.fault title").allTextContents()).toEqual(active);
     expect(await page.locator(".story .fault").allTextContents()).toEqual(
-      [old, ...latest.slice(1)].map((text = "") => expect.stringContaining(text)),
+      active.map((text) => expect.stringContaining(text)),
     );
   });
 

@@ -1,0 +1,279 @@
+/*
+ * The report of a wrong answer has the expected and the received output, the calls that explain both, and the faults
+ * that were active.
+ */
+import * as fc from "fast-check";
+import { expect, test } from "vitest";
+import { firstViolationOf, violationOf } from "../../../reports/explain/explanation.ts";
+import { shownEventsOfJepsen } from "../../../reports/explain/history/jepsen-events.ts";
+import { storyOfJepsen } from "../../../reports/explain/history/jepsen-steps.ts";
+import { memberLanes } from "../../../reports/explain/history/members.ts";
+import { statesAt } from "../../../reports/explain/history/role-steps.ts";
+import { timelineOf } from "../../../reports/explain/history/timeline.ts";
+import { checkHistory, historyOfInput } from "../../../reports/files/history/check-history.ts";
+import { pageOfHistory } from "../../../reports/files/history/history-page.ts";
+import { historyOfText } from "../../../reports/files/history/read-history.ts";
+import { foreignMeta } from "../../../scenarios/check/formats/foreign.ts";
+import type { RecordedCall } from "../../../scenarios/check/formats/model-calls.ts";
+import { resultOf } from "../../../scenarios/check/verdict.ts";
+import type { HistoryEvent } from "../../../scenarios/history/history.ts";
+import { operationText } from "../../../scenarios/history/operation-text.ts";
+import { unreported } from "../../../scenarios/history/operations.ts";
+import { withoutInventedRoles } from "../../../scenarios/history/upgrade.ts";
+import type { HistoryModel } from "../../../scenarios/workloads/model/recorded.ts";
+
+const queue: HistoryModel<number[]> = {
+  initial: [],
+  calls: {
+    push: { step: (items, item: number) => [...items, item] },
+    take: { step: (items) => items.slice(1), allows: (items, _, output) => output === (items[0] ?? null) },
+    list: { allows: (items, _, output: number[]) => output.length === items.length && `${output}` === `${items}` },
+    sum: { allows: (items, _, output) => output === `sum ${items.reduce((sum, item) => sum + item, 0)}` },
+    size: { allows: (items, _, output: { size: number; ok: boolean }) => output.ok && output.size === items.length },
+  },
+};
+
+type Made = readonly [name: string, input: unknown, output: unknown, more?: Partial<RecordedCall>];
+const push = (item: number, more = {}): Made => ["push", item, null, more];
+const read = (name: string, output: unknown, more = {}): Made => [name, null, output, more];
+const traffic = (from: number): Made[] =>
+  Array.from({ length: 200 }, (_, at) => [push(from + at), read("take", from + at)]).flat();
+
+/** The calls follow one another, at the times 0, 10, 20 and so on. */
+const callsOf = (made: readonly Made[]): RecordedCall[] =>
+  made.map(([name, input, output, more], at) => {
+    return { client: at, name, input, output, call: 10 * at, ret: 10 * at + 1, status: "ok", ...more };
+  });
+
+function explainCalls<State>(model: HistoryModel<State>, made: readonly Made[]) {
+  const history = historyOfInput(callsOf(made));
+  const verdict = checkHistory(history, { model });
+  const events = history.contents.type === "events" ? history.contents.events : [];
+  const { outputs, steps } = violationOf({ ...verdict, history: events }) ?? expect.unreachable();
+  const evidence = steps.flatMap(({ isEvidence, text }) => (isEvidence ? text.replace(/^call \d+: /, "") : []));
+  const wrong = steps.find(({ isWrong }) => isWrong)?.text.replace(/^call \d+: /, "");
+  return { outputs, evidence, wrong, page: () => pageOfHistory(history, verdict, []) };
+}
+
+test("a duplicated item has its push and the overlapping one among 400 calls, and the page has both outputs", () => {
+  const made = [...traffic(1_000), push(499), push(36, { ret: 4_025 }), push(501), read("list", [499, 36, 501, 36])];
+  const { outputs, evidence, page } = explainCalls(queue, made);
+  expect(outputs).toEqual({ expected: "one of [499,36,501], [499,501,36]", received: "[499,36,501,36]" });
+  expect(evidence).toEqual([
+    "push(36) → null, the source of the received 36",
+    expect.stringMatching(/^push\(501\) → null, /),
+    "list() → [499,36,501,36]",
+  ]);
+  expect(page()).toContain("expected one of [499,36,501], [499,501,36]\nreceived [499,36,501,36]");
+});
+
+test("an item that returns has its push and its take, however many calls follow them", () => {
+  const { outputs, evidence } = explainCalls(queue, [
+    push(7),
+    read("take", 7),
+    ...traffic(1_000),
+    push(8),
+    read("take", 7),
+  ]);
+  expect(outputs).toEqual({ expected: "8", received: "7" });
+  expect(evidence).toEqual([
+    "push(7) → null, the source of the received 7",
+    "take() → 7, after which 7 is gone",
+    "push(8) → null, the source of 8, which the answer lacks",
+    "take() → 7",
+  ]);
+});
+
+test("an item of a failed call has that call", () => {
+  const { evidence } = explainCalls(queue, [push(7, { status: "fail" }), ...traffic(1_000), read("take", 7)]);
+  expect(evidence[0]).toBe("push(7) → refused: fail, the only call with the input 7");
+});
+
+const hundred = Array.from({ length: 100 }, (_, at) => 100 + at);
+
+test.each<[string, Made[], RegExp, RegExp]>([
+  ["an unanswered push", [push(1, { status: "unknown" }), read("list", [2])], /^one of \[\], \[1\]$/, /^\[2\]$/],
+  ["an output of an overlapping call", [push(1), push(2), read("take", 1, { ret: 50 }), read("take", 9)], /^2$/, /^9$/],
+  ["an object", [push(5), read("size", { ok: true, size: 3 })], /^{"ok":true,"size":1}$/, /^{"ok":true,"size":3}$/],
+  ["no output to guess", [push(5), read("sum", "sum 6")], /only accepts or rejects.*model is \[5\]$/, /^"sum 6"$/],
+  ["a late difference", [...hundred.map((it) => push(it)), read("list", hundred.with(90, 7))], /^….*,190,/, /^….*,7,/],
+])("the expected output respects %s", (_, made, expected, received) => {
+  expect(explainCalls(queue, made).outputs).toEqual({
+    expected: expect.stringMatching(expected),
+    received: expect.stringMatching(received),
+  });
+});
+
+test("among overlapping calls, the expected outputs of the last one are exactly those that make the history hold", async () => {
+  const calls = fc.array(fc.record({ pushes: fc.boolean(), lateMs: fc.integer({ min: 1, max: 25 }) }), {
+    maxLength: 8,
+  });
+  await fc.assert(
+    fc.property(calls, (planned) => {
+      const items: number[] = [];
+      const made = planned.map(({ pushes, lateMs }, at) => {
+        const more = { ret: 10 * at + lateMs };
+        if (pushes) items.push(at);
+        return pushes ? push(at, more) : read("take", items.shift() ?? null, more);
+      });
+      const ending = (output: unknown): Made[] => [...made, read("take", output, { ret: 999 })];
+      const legal = [null, ...planned.keys()].filter(
+        (output) => checkHistory(callsOf(ending(output)), { model: queue }).verdict !== "violated",
+      );
+      const { outputs, wrong } = explainCalls(queue, ending(99));
+      expect(wrong).toBe("take() → 99");
+      if (legal.length <= 4)
+        expect(outputs?.expected.replace("one of ", "").split(", ").sort()).toEqual(legal.map(String).sort());
+    }),
+  );
+});
+
+test("a read that sees the effect of a call with a wrong output is not blamed", () => {
+  const counter: HistoryModel<number> = {
+    initial: 0,
+    calls: {
+      add: { step: (sum, amount: number) => sum + amount, allows: (sum, amount: number, it) => it === sum + amount },
+      get: { allows: (sum, _, output) => output === sum },
+    },
+  };
+  const { outputs } = explainCalls(counter, [["add", 5, 6, { ret: 50 }], read("get", 5)]);
+  expect(outputs).toEqual({ expected: "5", received: "6" });
+});
+
+test("a lock with two holders has the first acquisition, although no value names it", () => {
+  const lock: HistoryModel<boolean> = {
+    initial: false,
+    calls: { acquire: { step: () => true, allows: (isHeld, _, it) => it === !isHeld }, release: { step: () => false } },
+  };
+  const rounds = Array.from({ length: 20 }, () => [read("acquire", true), read("release", null)]).flat();
+  const refusals = Array.from({ length: 20 }, () => read("acquire", false));
+  const { outputs, evidence } = explainCalls(lock, [
+    ...rounds,
+    read("acquire", true),
+    ...refusals,
+    read("acquire", true),
+  ]);
+  expect(outputs).toEqual({ expected: "false", received: "true" });
+  expect(evidence).toContain("acquire() → true, after which the received output is wrong");
+});
+
+/** One line is a call as "f request answer", or an action of the nemesis. Each takes one second. */
+function explainJepsen(lines: readonly string[]) {
+  const events = lines.flatMap((line, at) => {
+    const [f, request, answer = request] = line.split(" ").map((word) => word.replaceAll("_", " "));
+    const [process, types] = request === undefined ? [":nemesis", ["info", "info"]] : [0, ["invoke", "ok"]];
+    return [request, answer].map(
+      (value = "nil", end) =>
+        `{:process ${process}, :type :${types[end]}, :f :${f}, :value ${value}, :time ${at * 1e9 + end}}`,
+    );
+  });
+  const history = historyOfText("h.edn", events.join("\n"));
+  const { calls } = history.contents.type === "jepsen" ? history.contents : expect.unreachable();
+  const { checks } = checkHistory(history);
+  const told =
+    violationOf({ checks, story: storyOfJepsen(calls, firstViolationOf({ checks })) }) ?? expect.unreachable();
+  const texts = told.steps.map(({ text }) => text.replace(/^line \d+, process 0: /, ""));
+  return { ...told, texts, periods: timelineOf(shownEventsOfJepsen(calls), checks).faultPeriods };
+}
+
+const writes = (from: number): string[] =>
+  Array.from({ length: 30 }, (_, at) => [`write ${from + at}`, `read nil ${from + at}`]).flat();
+
+test("a stale read of Jepsen has its writes and the active fault, and counts the faults that had ended", () => {
+  const lines = [
+    "kill",
+    "start",
+    ...writes(100),
+    "write 1",
+    "write 2",
+    ...writes(200),
+    "pause",
+    "write 3",
+    "read nil 1",
+  ];
+  const { outputs, origin, texts } = explainJepsen(lines);
+  expect([outputs, origin]).toEqual([
+    { expected: "3", received: "1" },
+    "The steps leave out 2 other faults and repairs.",
+  ]);
+  expect(texts).toEqual([
+    "write 1 → 1, the source of the received value",
+    "write 2 → 2, which replaces the received value",
+    "nemesis: :pause",
+    "write 3 → 3, the source of an expected value",
+    "read → 1",
+  ]);
+});
+
+test.each([
+  [["add 2", "read nil 2", "add 3", "read nil 2"], "5", "2", "read → 2, the last right answer"],
+  [["add 1", "add 2", "read nil #{2}"], "a set with 1", "1 element without it", "add 1 → 1"],
+  [["add 1", "read nil [1_1]"], "1 only once", "2 elements with 1 twice", "add 1 → 1"],
+])("the Jepsen history %j expects %s", (lines, expected, received, step) => {
+  const { outputs, texts } = explainJepsen(lines);
+  expect(outputs).toEqual({ expected, received });
+  expect(texts).toContain(step);
+});
+
+test.each([
+  [
+    ["kill", "pause", "start", "resume"],
+    ["kill 0-2", "pause 1-3"],
+  ],
+  [
+    ["start", "stop", "start-partition", "bump-clock", "stop-partition"],
+    ["start 0-1", "start-partition 2-4", "bump-clock 3-6"],
+  ],
+])("the timeline ends each fault of %j at its repair", (actions, expected) => {
+  const { periods } = explainJepsen([...actions, "write 1", "read nil 2"]);
+  const seconds = (ms: number): number => Math.round(ms / 1_000);
+  expect(periods.map(({ name, fromMs, toMs }) => `${name} ${seconds(fromMs)}-${seconds(toMs)}`)).toEqual(expected);
+});
+
+const meta: HistoryEvent = { ...foreignMeta("kv.ts", unreported), world: "sim", members: ["n1"] };
+const fault = (atMs: number, name: string): HistoryEvent => {
+  return { type: "fault", atMs, fault: name, members: ["n1"], result: "done", detail: "" };
+};
+
+function get(atMs: number, key: string): HistoryEvent[] {
+  const answer = { op: "range", kvs: [], count: 0, more: false } as const;
+  return [
+    { type: "call", id: atMs, client: 1, atMs, member: "n1", operation: { op: "range", key } },
+    { type: "return", id: atMs, client: 1, atMs, outcome: "ok", revision: unreported, raftTerm: 0, answer },
+  ];
+}
+
+function explainEvents(events: readonly HistoryEvent[], calls: readonly number[]) {
+  const wrongAnswer = { call: calls.at(-1) ?? 0, expected: "a", received: "b" };
+  const checks = [resultOf("check", [{ rule: "stale-read", text: "", calls, watches: [], wrongAnswer }], 1, "")];
+  const shrinking = { parts: 40, partsBefore: 400 };
+  return violationOf({ checks, history: [meta, ...events], shrinking }) ?? expect.unreachable();
+}
+
+test("a run that is shrunk only in part has the faults near its evidence, and the others as details", () => {
+  const pauses = Array.from({ length: 15 }, (_, at) => [fault(2_000 * at, "pause"), fault(2_000 * at + 9, "resume")]);
+  const events = [fault(0, "isolate"), ...pauses.flat(), ...get(28_500, "k"), ...get(28_600, "k")];
+  const { steps, otherFaults } = explainEvents(events, [28_500, 28_600]);
+  expect(steps.map(({ atMs }) => atMs)).toEqual([0, 28_000, 28_009, 28_500, 28_600]);
+  expect(otherFaults).toHaveLength(28);
+});
+
+test.each([28, 200])("keys that differ only at byte %i look different", (length) => {
+  const [one = "", other = ""] = ["a", "b"].map((letter) => `${"k".repeat(length)}${letter}${"k".repeat(20)}`);
+  const { steps } = explainEvents([...get(1, one), ...get(2, other)], [1, 2]);
+  expect(new Set(steps.map(({ text }) => text.replace(/^call \d+/, ""))).size).toBe(2);
+  expect(operationText({ op: "range", key: one })).not.toBe(operationText({ op: "range", key: other }));
+});
+
+test.each([
+  ["the role that an earlier release has invented", [], ["follower"], "unseen"],
+  ["no role", [], [], "unseen"],
+  ["the role that the node had told", ["follower"], ["follower"], "follower"],
+] as const)("a pause that ends with %s", (_, before, after, state) => {
+  const role = (atMs: number) => (name: "follower" | "paused") =>
+    ({ type: "role", atMs, member: "n1", role: name, term: 0 }) as const;
+  const pause = [role(10)("paused"), fault(10, "pause"), ...after.map(role(20)), fault(20, "resume")];
+  const history = withoutInventedRoles([meta, ...before.map(role(0)), ...pause]);
+  expect(memberLanes(history, 30)[0]?.spans.at(-1)).toMatchObject({ fromMs: 20, state });
+  expect([statesAt(history, 15), statesAt(history, 25)]).toEqual(["n1: paused", undefined]);
+});
