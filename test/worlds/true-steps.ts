@@ -207,6 +207,7 @@ const wordsOfFaults: { readonly [Name in FaultName]?: RegExp } = {
   shutDown: /shut down/,
   fillDisk: /is full/,
   stall: /stalls/,
+  interrupt: /\ba fault /,
   healAll: /^all faults end/,
 };
 
