@@ -38,7 +38,7 @@ test("a drill shows its faults and repairs, but not those that changed nothing",
 
 test("the line of a fault has no secret", () => {
   beginSecrets();
-  onTestFinished(() => beginSecrets());
+  onTestFinished(() => void beginSecrets());
   hideSecretsAmong(valuesInWords(["--password=madeUp-4711-x7"]));
   const event = { fault: "failpoint", members: ["n1"], detail: "login madeUp-4711-x7" };
   expect(linesOf((print) => showDrillFaults(plan, print), [event])).toEqual([
