@@ -203,7 +203,7 @@ test("of a long run, a result keeps the messages between nodes that are nearest 
     return { kind: "send", isOfUser: true, text: "", position: message, atMs: message, message, ...ends } as const;
   });
   const violations = [{ rule: "r", text: "", calls: [], watches: [], atMs: 3_000 }];
-  const checks = [{ name: "c", verdict: "violated", checked: 1, detail: "", violations } as const];
+  const checks = [{ name: "c", verdict: "violated", judged: 1, detail: "", violations } as const];
   const kept = keptMessagesOf(trace, { checks, history: [] }, ["n1", "n2"]);
   expect([kept.size, ...[999, 1_000, 3_000, 5_000, 5_001].map((it) => kept.has(it))]).toEqual([
     4_000,
