@@ -13,7 +13,7 @@ import { type ChosenRun, chooseRuns, requireAtMost, type SeedRange, seedsOf } fr
 import type { RunSink, Stage } from "../../reports/campaign/world.ts";
 import { madeFaultsText } from "../../reports/explain/account-text.ts";
 import type { JudgedCampaign } from "../../reports/explain/campaign/campaign.ts";
-import { details, row } from "../../reports/explain/screen.ts";
+import { details, row, rows } from "../../reports/explain/screen.ts";
 import { newCommand, runVerb } from "../../reports/host/command.ts";
 import { addHelp, type HelpText } from "../../reports/host/help.ts";
 import { amountText, countText, durationText } from "../../reports/host/html.ts";
@@ -84,15 +84,15 @@ async function mainJob(flags: Flags): Promise<number> {
     const options = { target, machine: await probeMachine(target, "proxy"), out, signal };
     const plans = tourScenarios.map((scenario) => generateDrill(scenario, "seed" in seeds ? seeds.seed : seeds.from));
     process.stderr.write(
-      `world    Faultline's etcd-compatible store: ${amountText(runs.length, "simulated run")}, then ${amountText(plans.length, "drill")} on real processes\n`,
+      `testing Faultline's etcd-compatible store: ${amountText(runs.length, "simulated run")}, then ${amountText(plans.length, "drill")} on real processes\n`,
     );
     return await runCampaign({
       stages: [simulatedSeeds(runs, out, counter, signal), plannedDrills(plans, options, { jobs: drillsAtOnce() })],
-      ...{ shrinking: shrinkLimitsOf(flags), out, page: "index.html", json: false, text: "stdout", signal },
+      ...{ shrinking: shrinkLimitsOf(flags), out, page: "index.html", json: false, signal },
       verbose: flags.verbose,
       viewsDrills: true,
       coverage: () => counter.coverage,
-      view: ({ campaign }) => [...linesOfDrills(campaign), ...details([tableOf(campaign)])],
+      view: ({ campaign }) => [...linesOfDrills(campaign), ...details(rows("tried", tableOf(campaign)))],
     });
   } catch (error) {
     return exitCodeOfDrillError(error, signal);
@@ -134,20 +134,20 @@ function linesOfDrills({ runs }: JudgedCampaign): string[] {
     amountText(run.operations, "operation"),
     run.unavailableMs === undefined ? "" : `at most ${durationText(run.unavailableMs)} without a write`,
   ]);
-  return tableLines(cells, [3]).flatMap((line) => row("drill", line));
+  return tableLines(cells, [3]).flatMap((line) => row("tried", `drill ${line}`));
 }
 
 /** A table with one line for each scenario, simulated and on real processes. */
-function tableOf({ runs, unlisted = [] }: JudgedCampaign): string {
-  const rows = [
+function tableOf({ runs, unlisted = [] }: JudgedCampaign): string[] {
+  const all = [
     ...runs.map(({ summary }) => ({ ...summary, runs: 1 })),
     ...unlisted.map((totals) => ({ ...totals, world: "sim", verdict: "holds" })),
   ];
   const groups = [
-    ...Map.groupBy(rows, ({ world, scenario }) => `${world === "sim" ? "simulated" : "processes"}  ${scenario}`),
+    ...Map.groupBy(all, ({ world, scenario }) => `${world === "sim" ? "simulated" : "processes"}  ${scenario}`),
   ];
   const cells = groups.map(([name, group]) => {
-    const sum = (value: (row: (typeof rows)[number]) => number): number =>
+    const sum = (value: (row: (typeof all)[number]) => number): number =>
       group.reduce((total, row) => total + value(row), 0);
     return [
       name,
@@ -157,5 +157,5 @@ function tableOf({ runs, unlisted = [] }: JudgedCampaign): string {
       durationText(sum(({ wallMs }) => wallMs)),
     ];
   });
-  return tableLines([["world      scenario", "runs", "hold", "operations", "time"], ...cells], [1, 2, 3, 4]).join("\n");
+  return tableLines([["world      scenario", "runs", "hold", "operations", "time"], ...cells], [1, 2, 3, 4]);
 }

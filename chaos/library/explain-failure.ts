@@ -6,7 +6,7 @@
 import { join } from "node:path";
 import { type Budget, noBudget } from "../../reports/campaign/budget.ts";
 import { linesOfRun } from "../../reports/explain/run-text.ts";
-import { shown } from "../../reports/explain/screen.ts";
+import { row, shown } from "../../reports/explain/screen.ts";
 import { RunDirectory, recordedPlanOf } from "../../reports/files/run-directory.ts";
 import { moveFailureAside, runNameOf } from "../../reports/files/run-path.ts";
 import { Progress } from "../../reports/host/command.ts";
@@ -44,7 +44,7 @@ export async function explainFailure(failed: RunResult, { out, shrinks, pool, si
   RunDirectory.create(directory, recordedPlanOf(run));
   const text = findingsOf(run)[0]?.violation.text ?? run.checks.find(({ verdict }) => verdict === "unknown")?.detail;
   const next = shrinks ? "is now being shrunk" : "its report is now being written";
-  printMasked(`faultline: seed ${run.seed} fails, and ${next}: ${text}\nrepeat  ${run.repeat}`);
+  printMasked(`faultline: seed ${run.seed} fails, and ${next}: ${text}\n${row("repeat", run.repeat).join()}`);
   const progress = new MaskedProgress();
   try {
     const budget = shrinks ? shrinking : noBudget;

@@ -10,6 +10,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { commandFile } from "../../reports/host/bundles.ts";
+import { withoutColour } from "../../reports/host/print.ts";
 import { knownSecrets } from "../../reports/host/secrets.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
 import { serialisePlan } from "../../scenarios/plan/plan-format.ts";
@@ -53,7 +54,7 @@ export function runReplayCommand(
   signal: AbortSignal | undefined,
 ): Promise<ReplayResult & Pick<KeptRun, "printed">> {
   return withTemporaryFile("result.json", async (file) => {
-    const [, printed] = await outputsOf(["replay", "--result-file", file, ...words], signal);
+    const [, printed] = await outputsOf(["replay", "--json", "--result-file", file, ...words], signal);
     if (!existsSync(file)) throw new Error(`faultline replay gave no result:\n${printed}`);
     const result: ReplayResult = JSON.parse(readFileSync(file, "utf8"));
     return { ...result, printed };
@@ -73,7 +74,13 @@ async function withTemporaryFile<Result>(name: string, use: (file: string) => Pr
 async function outputsOf(words: readonly string[], signal: AbortSignal | undefined): Promise<[string, string]> {
   const child = spawn(process.execPath, [commandFile, ...words], {
     // The test decides what the summary of a CI job shows.
-    env: { ...process.env, ...knownSecrets().variables, GITHUB_STEP_SUMMARY: undefined, GITHUB_ACTIONS: undefined },
+    env: {
+      ...process.env,
+      ...knownSecrets().variables,
+      GITHUB_STEP_SUMMARY: undefined,
+      GITHUB_ACTIONS: undefined,
+      ...withoutColour,
+    },
     stdio: ["ignore", "pipe", "pipe"],
   });
   const interrupt = (): void => void child.kill("SIGINT");

@@ -3,10 +3,12 @@
  * in the directory of the run, which only its owner can enter. The command sends one request, and receives text and an
  * exit code. A command that ends its side of the connection earlier interrupts the run.
  */
+
 import { once } from "node:events";
 import { connect, createServer, type Server, type Socket } from "node:net";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
+import { printLines } from "../../reports/host/print.ts";
 
 export type TerminalRequest = "continue" | "skip" | "stop";
 type Message = { readonly stream: "stdout" | "stderr"; readonly text: string } | { readonly exitCode: number };
@@ -34,7 +36,9 @@ export async function attach(
       socket.destroy();
       return message.exitCode;
     }
-    process[message.stream].write(message.text);
+    // JSON keeps the names of its fields, which the mask of words could change.
+    if (message.text.startsWith("{")) process[message.stream].write(message.text);
+    else printLines(process[message.stream], [message.text.replace(/\n$/, "")]);
   }
   return undefined;
 }

@@ -15,22 +15,23 @@ import type { Coverage } from "../explain/campaign/coverage.ts";
 import { listedRunsMax } from "../explain/campaign/totals.ts";
 import { hasRecord } from "../explain/drill-record.ts";
 import { linesOfImpacts } from "../explain/impact-table.ts";
-import { type Line, shown } from "../explain/screen.ts";
-import { exitCodeOfJudgement, headlineOf } from "../explain/verdict.ts";
+import { type Line, row } from "../explain/screen.ts";
+import { exitCodeOfJudgement, headlineOf, linesOfPart } from "../explain/verdict.ts";
 import { blobVersion, removeBlob, writeBlob } from "../files/blob.ts";
 import { writeCampaign } from "../files/campaign.ts";
 import { tellCi } from "../files/ci.ts";
 import { KnownCauses } from "../files/known-causes.ts";
-import { type KnownFailures, lineOfFailure } from "../files/known-failures.ts";
+import { type KnownFailures, linesOfNewFailures } from "../files/known-failures.ts";
 import { Progress, roughTimeText } from "../host/command.ts";
 import { commitOf } from "../host/commit.ts";
-import { exitCodes, throwUnlessViolated } from "../host/exit-code.ts";
+import { exitCodeOf, exitCodes } from "../host/exit-code.ts";
 import { amountText, countText } from "../host/html.ts";
+import { printResult } from "../host/print.ts";
 import type { Shard } from "../host/shard.ts";
 import { timeLimitOf } from "../host/time-limit.ts";
 import type { Budget } from "./budget.ts";
 import { entryOfCutRun, searchWithoutRun, shortenedSearch } from "./cut-off.ts";
-import { linesOfEnding } from "./ending.ts";
+import { type Ending, linesOfEnding } from "./ending.ts";
 import { defaultOut } from "./flags.ts";
 import { JsonLines } from "./json-lines.ts";
 import { isFailure, RunList } from "./run-list.ts";
@@ -43,6 +44,7 @@ export interface CampaignOrder {
   readonly shrinking: ShrinkLimits;
   /** Undefined: the default directory, which gets an overview only after a search or a failure. */
   readonly out: string | undefined;
+  readonly subject?: Ending["subject"];
   /** The file name of the overview. */
   readonly page?: string;
   /** The directory of `--excuse` or `--accepted`, and that of `--known`. */
@@ -54,16 +56,15 @@ export interface CampaignOrder {
     | undefined;
   /** As in `Work`. A shard has only some runs of each scenario, so it demands nothing of them. */
   readonly namedScenarios?: NamedScenarios;
-  /** Whether standard output gets a JSON object for each run. */
+  /** Whether standard output gets only JSON: an object for each run, or with `viewsJson` the one that `view` prints. */
   readonly json: boolean;
+  readonly viewsJson?: true;
   /** Whether the text has the full account. */
   readonly verbose?: boolean | undefined;
   /** `view` describes each drill, so none gets a line when it ends. */
   readonly viewsDrills?: true;
   /** A user's command prints to the terminal, where the progress line would erase its questions. */
   readonly lendsTerminal?: boolean;
-  /** The stream for the results in words. Findings and progress always go to standard error. */
-  readonly text: "stdout" | "stderr";
   /** If it has a time limit, the stages and the shrinking share that time. */
   readonly signal: AbortSignal;
   /** Says where a slow run is, for the progress line. */
@@ -73,7 +74,7 @@ export interface CampaignOrder {
   /** The length of a sufficient search, if the target determines it. */
   readonly neededRuns?: number | undefined;
   /** Returns the command for a sufficient search. @param runMs the time that this command has needed for each run */
-  longerSearch?(runMs: number): string;
+  longerSearch?(runMs: number): string | undefined;
   /** Writes the command's own view of the result. @returns lines that precede the verdict */
   view?(result: CampaignResult): readonly Line[];
 }
@@ -89,7 +90,7 @@ export interface CampaignResult {
   readonly page: string | undefined;
 }
 
-/** @returns the exit code @throws the error of a stage, after the report of the runs before it, unless one of them is violated */
+/** @returns the exit code @throws the error of a stage if no run has ended before it */
 export const runCampaign = (order: CampaignOrder): Promise<number> => new Campaign(order).run();
 
 class Campaign {
@@ -125,7 +126,7 @@ class Campaign {
   }
 
   async run(): Promise<number> {
-    const { stages, shard, signal, text, verbose } = this.#order;
+    const { stages, shard, signal } = this.#order;
     for (const stage of stages) await this.#unlessBroken(() => this.#runStage(stage));
     if (this.#error !== undefined && this.#counts.done + this.#list.runs.length === 0) throw this.#error.thrown;
     const runsMs = performance.now() - this.#beganMs;
@@ -144,13 +145,21 @@ class Campaign {
     // A shard without any seed has done all that it was asked to do.
     const isIdle = shard !== undefined && campaign.planned === 0 && !campaign.isSearch && !wasInterrupted;
     const hasEndedEarly = this.#error !== undefined || (this.#counts.done < this.#askedRuns && !isTimeUp(signal));
-    if (this.#order.json) this.#json.end(isIdle || hasEndedEarly ? undefined : campaign.judgement, page);
+    if (this.#order.json && !this.#order.viewsJson)
+      this.#json.end(isIdle || hasEndedEarly ? undefined : campaign.judgement, page);
     // `faultline merge` has the commands for the signatures of shards.
     const acceptOf = shard === undefined ? this.#excused?.acceptCommands([this.#out]) : undefined;
-    if (isIdle) this.#progress.print([...shown(notes, verbose), "no seed belongs to this shard"]);
-    else
-      process[text].write(`${shown(linesOfEnding(campaign, { notes, runsMs, page, acceptOf }), verbose).join("\n")}\n`);
-    if (this.#error !== undefined) throwUnlessViolated(campaign.judgement.verdict, this.#error.thrown);
+    // The error comes first, so that the verdict is the last line.
+    const errorCode = this.#error && exitCodeOf(this.#error.thrown);
+    const hasError = errorCode !== undefined;
+    printResult(
+      isIdle
+        ? [...notes, ...row("note", "no seed belongs to this shard")]
+        : linesOfEnding(campaign, { notes, runsMs, page, acceptOf, hasError, subject: this.#order.subject }),
+      this.#order,
+    );
+    if (hasError && campaign.judgement.verdict !== "violated")
+      return wasInterrupted && errorCode === exitCodes.broken ? exitCodes.interrupted : errorCode;
     return isIdle ? exitCodes.passed : exitCodeOfJudgement(campaign.judgement);
   }
 
@@ -231,7 +240,7 @@ class Campaign {
     if (!stage.world.repeatsExactly && stage.extent !== 1 && !this.#order.viewsDrills) {
       const impacts =
         typeof stage.extent === "number" && !hasRecord([finished.run]) ? linesOfImpacts(finished.run) : [];
-      this.#progress.print([headlineOf(finished.run), ...impacts]);
+      this.#progress.print([...linesOfPart(headlineOf(finished.run), finished.run.verdict), ...impacts]);
     }
     const added = await this.#list.add(finished, stage);
     this.#counts.done += 1;
@@ -239,7 +248,8 @@ class Campaign {
     if (added === undefined) return false;
     const { run, directory, error } = added;
     if (isFailure(run)) this.#counts[verdictForCommand(run) === "unknown" ? "undecided" : "failed"] += 1;
-    if (this.#order.json) this.#json.print(run, directory, this.#counts.done >= this.#askedRuns);
+    if (this.#order.json && !this.#order.viewsJson)
+      this.#json.print(run, directory, this.#counts.done >= this.#askedRuns);
     if (error !== undefined) throw error.thrown;
     const isNew = run.verdict === "violated" && isFailure(run);
     // A job that is killed later must still give this violation to `faultline merge`.
@@ -282,7 +292,7 @@ class Campaign {
     const settle = (): Line[] => {
       const settled = [causes, known].flatMap((directory) => directory?.settle() ?? []);
       return [
-        ...settled.filter(({ isNew }) => isNew).map(lineOfFailure),
+        ...linesOfNewFailures(settled),
         ...(this.#excused?.settleProposals() ?? []),
         ...(this.#excused?.linesOfUnmatched(campaign.runs, [this.#out]) ?? []),
       ];
@@ -320,7 +330,7 @@ class Campaign {
       ...(this.#cutOff.length > 0 && { untested: this.#cutOff }),
       ...(!this.#isFinished && { isUnfinished: true }),
     });
-    return [`shard    ${shard.blob}${this.#isFinished ? "" : " (unfinished)"}`];
+    return row("wrote", `${shard.blob}, the ${this.#isFinished ? "" : "unfinished "}result of this shard`);
   }
 }
 

@@ -4,6 +4,7 @@
 
 import { join } from "node:path";
 import { verdictForCommand } from "../../scenarios/check/expected-violation.ts";
+import { isTrial } from "../../scenarios/targets/store/trial/trial.ts";
 import { testedTooLittle } from "../../scenarios/verdict/command-verdict.ts";
 import type { RunCause } from "../../scenarios/verdict/run-result.ts";
 import { hasOnlyDoubts } from "../../scenarios/verdict/run-verdict.ts";
@@ -27,7 +28,7 @@ import { linesOfHeld } from "../explain/held-text.ts";
 import { linesOfImpacts } from "../explain/impact-table.ts";
 import { repeatLine } from "../explain/repeat-line.ts";
 import { linesOfRun, linesOfTested, otherMachineText, schedulesText } from "../explain/run-text.ts";
-import { details, firstNames, indented, type Line, linesOfScreen, row } from "../explain/screen.ts";
+import { details, firstNames, type Line, linesOfScreen, row } from "../explain/screen.ts";
 import { linesOfGaps, untoldOf } from "../explain/untested-text.ts";
 import { linesOfProblems } from "../explain/verdict.ts";
 import { amountText, countText, durationText } from "../host/html.ts";
@@ -41,7 +42,7 @@ export function linesOfFound({ summary, directory }: ListedRun, causes: readonly
       "found",
       `${explanationOf(summary)?.name ?? (hasOnlyDoubts(summary) ? "a doubt" : "an undecided run")}: ${place}`,
     ),
-    ...details(indented(causes.flatMap(({ cause }) => row("cause", shortened(cause))))),
+    ...details(causes.flatMap(({ cause }) => row("cause", shortened(cause)))),
   ];
 }
 
@@ -54,6 +55,10 @@ export interface Ending {
   readonly notes?: readonly Line[];
   /** The path of the overview. */
   readonly page?: string | undefined;
+  /** The target and the seeds, as the command knows them. A search lists none of its passed runs. */
+  readonly subject?: { readonly name: string; readonly seeds: string } | undefined;
+  /** An error has ended the command, so it cannot hold. */
+  readonly hasError?: boolean;
   /** Returns the command that accepts these signatures, if there is one. */
   readonly acceptOf?: ((causes: readonly RunCause[]) => string | undefined) | undefined;
 }
@@ -61,12 +66,13 @@ export interface Ending {
 /** The result of a campaign. */
 export function linesOfEnding(campaign: JudgedCampaign, ending: Ending): Line[] {
   const { runs, coverage, judgement, isSearch = false } = campaign;
-  const { shards, acceptOf, page } = ending;
+  const { shards, acceptOf, page, hasError, subject } = ending;
   const causes = causesOfCampaign(campaign);
   const [only] = runs;
   const notes = [...linesOfAgreement(campaign), ...(ending.notes ?? [])];
   const isSingle = judgement.total === 1 && !isSearch && shards === undefined && judgement.problems.length === 0;
-  if (isSingle && only && verdictForCommand(only.summary) === judgement.verdict && causes.length <= 1)
+  const verdict = hasError && judgement.verdict === "holds" ? "unknown" : judgement.verdict;
+  if (isSingle && only && verdictForCommand(only.summary) === verdict && causes.length <= 1)
     return linesOfRun(only.summary, only.directory, { notes, accept: acceptOf?.(only.summary.causes ?? []) });
   const failing = causes.filter(({ excuse, example }) => excuse === undefined && !hasOnlyDoubts(example.summary));
   // The verdict counts the runs that others have replaced.
@@ -75,13 +81,17 @@ export function linesOfEnding(campaign: JudgedCampaign, ending: Ending): Line[] 
   const summaries = runs.map(({ summary }) => summary);
   const isRecord = hasRecord(summaries);
   return linesOfScreen({
-    record: linesOfRecord(summaries),
+    head: isRecord
+      ? linesOfRecord(summaries)
+      : runs.length === 0
+        ? row("run", subject && `${subject.name}, ${subject.seeds}`)
+        : linesOfTested(summaries, (isSearch && subject?.seeds) || seedsTextOf(campaign)),
     failures: failing.map((entry) => [
       ...linesOfFailingCause(entry, failing),
-      ...indented([...row("accept", acceptOf?.(entry.causes)), ...row("page", pageOf(entry))]),
+      ...row("accept", acceptOf?.(entry.causes)),
+      ...row("report", pageOf(entry)),
     ]),
     summary: [
-      ...(isRecord ? [] : linesOfTested(summaries, { hasWorldLine: shards === undefined })),
       ...linesOfEvidence(campaign, isRecord),
       ...(judgement.total === 1 && !isSearch && !isRecord ? linesOfImpacts(...summaries) : []),
       ...details(coverage === undefined ? [] : linesOfCoverage(coverage), judgement.verdict === "violated"),
@@ -97,9 +107,11 @@ export function linesOfEnding(campaign: JudgedCampaign, ending: Ending): Line[] 
       ...linesOfDoubts(judgement),
       ...notes,
       ...linesOfProblems(judgement),
+      ...row("note", verdict !== judgement.verdict && "no run has failed, but the command has ended with an error"),
     ],
-    verdict: verdictLineOf(campaign, ending),
-    page: page ?? (failing[0] && pageOf(failing[0])),
+    page,
+    verdict,
+    figures: figuresOf(campaign, ending),
   });
 }
 
@@ -109,9 +121,10 @@ export function linesOfProgramEnding(campaign: JudgedCampaign, { notes = [], pag
   const failing = failingCausesOf(campaign);
   const listed = failing.flatMap((entry) => [
     ...row("cause", `${shortened(entry.key.trim())} (${runsText(entry)})`),
-    ...indented(pageOf(entry) ? row("page", pageOf(entry)) : row("repeat", repeatLine(entry.example.summary))),
+    ...(pageOf(entry) ? row("report", pageOf(entry)) : row("repeat", repeatLine(entry.example.summary))),
   ]);
   return linesOfScreen({
+    head: [],
     failures: [],
     summary: [
       ...linesOfEvidence(campaign),
@@ -121,8 +134,9 @@ export function linesOfProgramEnding(campaign: JudgedCampaign, { notes = [], pag
       ...notes,
       ...linesOfProblems(judgement),
     ],
-    verdict: verdictLineOf(campaign, {}),
-    page: page ?? (failing[0] && pageOf(failing[0])),
+    page,
+    verdict: judgement.verdict,
+    figures: figuresOf(campaign, {}),
   });
 }
 
@@ -136,8 +150,8 @@ function linesOfEvidence(campaign: JudgedCampaign, isRecord = false): Line[] {
 
 const linesOfCaught = (campaign: JudgedCampaign): Line[] =>
   caughtRunsOf(campaign).flatMap(({ summary }) => [
-    ...row("caught", caughtText(summary)),
-    ...row("", `see it with: ${repeatLine(summary)}`),
+    ...row("excused", caughtText(summary)),
+    ...details(row("repeat", repeatLine(summary))),
   ]);
 
 /** The result of `--verify`, if the campaign holds. */
@@ -145,18 +159,35 @@ function linesOfAgreement({ runs, judgement }: JudgedCampaign): string[] {
   const agrees = ({ summary }: ListedRun): boolean =>
     summary.checks.some(({ name, verdict }) => name === "repeatable" && verdict === "holds");
   if (judgement.verdict !== "holds" || runs.length === 0 || !runs.every(agrees)) return [];
-  return row("verified", `the two runs of ${judgement.total === 1 ? "the" : "each"} plan were equal`);
+  return row("checked", `the two runs of ${judgement.total === 1 ? "the" : "each"} plan were equal`);
 }
 
 const namedFailuresMax = 3;
 
-function verdictLineOf(campaign: JudgedCampaign, ending: Ending): string {
-  const names = firstNames(failureNamesOf(campaign), namedFailuresMax);
-  return `${campaign.judgement.verdict.padEnd(8)} ${figuresOf(campaign, ending)}${names && `: ${names}`}`;
+/** For example "seeds 1 to 20". Undefined if only kept plans have run. */
+function seedsTextOf({ runs, unlisted = [] }: JudgedCampaign): string | undefined {
+  const seeded = runs.filter(({ summary }) => summary.known === undefined && !isTrial(summary));
+  const seeds = [...new Set(seeded.map(({ summary }) => summary.seed))].sort((a, b) => a - b);
+  const [first, last = 0] = [seeds[0], seeds.at(-1)];
+  if (first === undefined) return undefined;
+  if (unlisted.length > 0 || last - first >= seeds.length) return `from seed ${first}`;
+  return first === last ? `seed ${first}` : `seeds ${first} to ${last}`;
 }
 
-/** For example "12 runs, 3 failed, 1 excused, in 14.0 s (1.17 s for each)". */
-function figuresOf({ planned = 0, judgement }: JudgedCampaign, { runsMs, shards }: Ending): string {
+/** `--seeds` also runs the small scopes, whose passed runs only the coverage counts. */
+function runCountText({ planned = 0, runs, coverage, judgement: { total } }: JudgedCampaign): string {
+  if (total < planned) return `${countText(total)} of ${amountText(planned, "run")}`;
+  const { scopes = [] } = coverage ?? {};
+  const clusters = scopes.find(({ name }) => name === "cluster")?.runs ?? 0;
+  const parts = scopes.reduce((sum, scope) => sum + scope.runs, 0) - clusters;
+  if (clusters === 0 || parts === 0) return amountText(total, "run");
+  const kept = runs.filter(({ summary }) => summary.known !== undefined).length;
+  return `${amountText(clusters, "run")} of clusters and ${countText(parts)} of their parts${kept === 0 ? "" : `, ${amountText(kept, "kept plan")}`}`;
+}
+
+/** For example "12 runs, 3 failed, 1 excused, in 14.0 s: stale read". */
+function figuresOf(campaign: JudgedCampaign, { runsMs, shards }: Ending): string {
+  const { judgement } = campaign;
   const { total, failed, excuses } = judgement;
   const lacking = [...failed, ...excuses.keys()].filter(testedTooLittle).length;
   const countOf = (runs: Iterable<(typeof failed)[number]>): number =>
@@ -165,25 +196,22 @@ function figuresOf({ planned = 0, judgement }: JudgedCampaign, { runsMs, shards 
   // The doubts have their own count.
   const undecided = countOf(unknown.filter((run) => !hasOnlyDoubts(run)));
   const [failures, excused] = [countOf(failed) - countOf(unknown), countOf(excuses.keys())];
-  const runs = total < planned ? `${countText(total)} of ${amountText(planned, "run")}` : amountText(total, "run");
+  const runs = runCountText(campaign);
+  const names = firstNames(failureNamesOf(campaign), namedFailuresMax);
   const replaced = judgement.verdict === "holds" ? " (other runs had the evidence)" : "";
-  return [
+  const figures = [
     shards === undefined ? runs : `${runs} of ${amountText(shards, "shard")}`,
-    `${countText(failures)} failed`,
+    ...(failures === 0 ? [] : [`${countText(failures)} failed`]),
     ...(undecided === 0 ? [] : [`${countText(undecided)} undecided`]),
     ...(judgement.expected === 0 ? [] : [`${countText(judgement.expected)} violated as expected`]),
     ...countOfDoubts(judgement),
     ...(excused === 0 ? [] : [`${countText(excused)} excused`]),
     ...(lacking === 0 ? [] : [`${countText(lacking)} tested too little${replaced}`]),
     // `runsMs` leaves out builds and trials, so it would mislead without a run.
-    ...(runsMs === undefined || total === 0
-      ? []
-      : [`in ${durationText(runsMs)}${total > 1 ? ` (${paceText(runsMs / total)})` : ""}`]),
-  ].join(", ");
+    ...(runsMs === undefined || total === 0 ? [] : [`in ${durationText(runsMs)}`]),
+  ];
+  return `${figures.join(", ")}${names && `: ${names}`}`;
 }
-
-const paceText = (runMs: number): string =>
-  runMs < 100 ? `${countText(1_000 / runMs)} each second` : `${durationText(runMs)} for each`;
 
 function pageOf({ example: { summary, directory } }: Cause): string | undefined {
   const [cause] = summary.causes ?? [];

@@ -6,8 +6,11 @@ import { sufficientRuns } from "../../scenarios/verdict/account.ts";
 /** These flags would shorten the search. */
 const limits = ["--search-s", "--search-runs", "--shard", "--blob"];
 
-/** @param argv the arguments after `sim` or `drill` @param limit the flags that replace their limits */
-export function withSearchLimit(argv: readonly string[], limit: readonly string[]): string[] {
+/**
+ * @param argv the arguments after `sim` or `drill` @param limit the flags that replace their limits
+ * @returns undefined if that would be the same search again
+ */
+export function withSearchLimit(argv: readonly string[], limit: readonly string[]): string[] | undefined {
   // The folder of a shard keeps its results for the merge.
   const withValue = argv.some((word) => /^--shard(=|$)/.test(word)) ? [...limits, "--out"] : limits;
   const isLimit = (word: string, position: number): boolean =>
@@ -15,7 +18,10 @@ export function withSearchLimit(argv: readonly string[], limit: readonly string[
     word === "--exhaustive" ||
     withValue.includes(word.replace(/=.*/s, "")) ||
     withValue.includes(argv[position - 1] ?? "");
-  return [...limit, ...argv.filter((word, position) => !isLimit(word, position))];
+  const given = argv.filter(isLimit).join(" ").replace("=", " ");
+  return given === limit.join(" ")
+    ? undefined
+    : [...limit, ...argv.filter((word, position) => !isLimit(word, position))];
 }
 
 /** The time for enough drills, in whole minutes. It has a reserve of a fifth, because runs differ in length. */

@@ -7,7 +7,7 @@ import { dirname, join } from "node:path";
 import { Option } from "commander";
 import { counted } from "../../core/text.ts";
 import { runBudget } from "../../scenarios/check/check-run.ts";
-import { expectationText, verdictForCommand } from "../../scenarios/check/expected-violation.ts";
+import { expectationText, failsAsExpected, verdictForCommand } from "../../scenarios/check/expected-violation.ts";
 import { formatNames } from "../../scenarios/check/formats/format.ts";
 import { workloadNames } from "../../scenarios/check/jepsen/workload.ts";
 import { testedText } from "../../scenarios/history/tested.ts";
@@ -20,7 +20,7 @@ import { linesOfChecks } from "../explain/failure-text.ts";
 import { linesOfHeldInRun } from "../explain/held-text.ts";
 import { storyOfJepsen } from "../explain/history/jepsen-steps.ts";
 import { ownTimesOf } from "../explain/history/summary.ts";
-import { details, firstRows, indented, type Line, linesOfScreen, row, shown } from "../explain/screen.ts";
+import { details, firstRows, type Line, linesOfScreen, row, rows } from "../explain/screen.ts";
 import { linesOfGaps, untoldOf } from "../explain/untested-text.ts";
 import { exitCodeOfVerdict } from "../explain/verdict.ts";
 import { checkHistory, type HistoryVerdict, otherFormatsSteps } from "../files/history/check-history.ts";
@@ -30,6 +30,7 @@ import { afterVerdict, UsageError } from "../host/exit-code.ts";
 import { addHelp, type HelpText } from "../host/help.ts";
 import { amountText, durationText } from "../host/html.ts";
 import { replaceTextFile, requireOutputFile } from "../host/output.ts";
+import { printResult } from "../host/print.ts";
 import { presentMask } from "../host/secrets.ts";
 
 /**
@@ -132,14 +133,14 @@ async function check(path: string, options: Options, argv: readonly string[]): P
   });
   const steps = options.budgetS === undefined ? undefined : options.budgetS * stepsPerSecond;
   const verdict = checkHistory(history, { ...options, steps, model });
-  process.stdout.write(
-    options.json === true
-      ? `${JSON.stringify({ ...verdict, tool: toolVersion })}\n`
-      : `${shown(linesOfHistory(verdict, history), options.verbose).join("\n")}\n`,
-  );
+  if (options.json) process.stdout.write(`${JSON.stringify({ ...verdict, tool: toolVersion })}\n`);
+  const lines = linesOfHistory(verdict, history);
+  // The page can take long, so only the verdict waits for it.
+  printResult(lines.slice(0, -1), options);
   const { report } = options;
-  if (report !== undefined)
-    await afterVerdict(verdictForCommand(verdict), () => writePage(report, history, verdict, argv));
+  const page =
+    report && (await afterVerdict(verdictForCommand(verdict), () => writePage(report, history, verdict, argv)));
+  printResult([...row("report", page), ...lines.slice(-1)], options);
   return exitCodeOfVerdict(verdictForCommand(verdict));
 }
 
@@ -156,10 +157,10 @@ async function writePage(
   history: History,
   verdict: HistoryVerdict,
   argv: readonly string[],
-): Promise<void> {
+): Promise<string> {
   const { pageOfHistory } = await import("../files/history/history-page.ts");
   replaceTextFile(path, pageOfHistory(history, verdict, argv));
-  process.stderr.write(`report   ${path}\n`);
+  return path;
 }
 
 function linesOfHistory(result: HistoryVerdict, { contents }: History): Line[] {
@@ -174,13 +175,19 @@ function linesOfHistory(result: HistoryVerdict, { contents }: History): Line[] {
   });
   // The detail of the check has the whole message, with its remarks about the format.
   const sentence = checks.find(({ name }) => name === told?.check)?.detail;
-  const further = checks.flatMap(({ violations }) => violations.slice(1)).map(({ rule, text }) => `${rule}: ${text}`);
-  const argument = checks.flatMap(
-    ({ violations }) => violations[0]?.argument?.flatMap((line, at) => row(at === 0 ? "why" : "", line)) ?? [],
-  );
+  const further = checks
+    .flatMap(({ violations }) => violations.slice(1))
+    .map(({ rule, text }) => `also ${rule}: ${text}`);
+  const argument = checks.flatMap(({ violations }) => rows("cause", violations[0]?.argument ?? []));
   const skipped = counted(otherLines, "line that is not an operation was", "lines that are not operations were");
   const remedy = checks.some(({ isOutOfSteps }) => isOutOfSteps) ? "; --budget-s raises the limit of the search" : "";
+  const origin = [
+    `a history in the format ${result.format}`,
+    workload && `workload ${workload}`,
+    result.tested && `of ${testedText(result.tested)}`,
+  ];
   return linesOfScreen({
+    head: row("run", origin.filter(Boolean).join(", ")),
     failures:
       verdict === "holds"
         ? []
@@ -190,23 +197,22 @@ function linesOfHistory(result: HistoryVerdict, { contents }: History): Line[] {
                 result,
                 told && { ...told, sentence: sentence ?? told.sentence, ownTimes: ownTimesOf(history) },
               ),
-              ...indented([...argument, ...firstRows("also", further, 2)]),
+              ...argument,
+              ...firstRows("cause", further, 2),
             ],
           ],
     summary: [
-      ...row("format", `${result.format}${workload === undefined ? "" : `, workload ${workload}`}`),
-      ...row("tested", result.tested && testedText(result.tested)),
-      ...row("skipped", otherLines > 0 && `${skipped} passed over`),
       ...details(linesOfHeldInRun(checks, result.operations), verdict === "violated"),
       ...linesOfAccount(account, verdict),
       ...linesOfResets(account),
       ...linesOfGaps({ verdict, account, untested: untoldOf(result) }),
-      ...result.missing.flatMap((text) => row("missing", text)),
-      ...row("expected", expectationText(result)),
+      ...row("untested", otherLines > 0 && `${skipped} passed over`),
+      ...result.missing.flatMap((text) => row("untested", `the history lacks ${text}`)),
+      ...row("note", expectationText(result)),
       ...row("note", verdict === "unknown" && `unknown is not a pass${remedy}`),
     ],
-    verdict: `${verdict.padEnd(8)} ${result.history}: ${amountText(callCountOf(account, result.operations), "call")}, ${durationText(result.wallMs)}`,
-    // The page can take long, and its line goes to standard error.
+    verdict: verdictForCommand(result),
+    figures: `${result.history}: ${amountText(callCountOf(account, result.operations), "call")}, ${durationText(result.wallMs)}${failsAsExpected(result) ? ", violated as expected" : ""}`,
     page: undefined,
   });
 }

@@ -10,19 +10,20 @@ import type { RunCause } from "../../scenarios/verdict/run-result.ts";
 import { toolVersion } from "../../scenarios/version.ts";
 import { linesOfEnding } from "../campaign/ending.ts";
 import { flag } from "../campaign/flags.ts";
-import { failingCausesOf, judgeCampaign } from "../explain/campaign/campaign.ts";
+import { judgeCampaign } from "../explain/campaign/campaign.ts";
 import type { ListedRun } from "../explain/campaign/causes.ts";
-import { row, shown } from "../explain/screen.ts";
+import { row } from "../explain/screen.ts";
 import { exitCodeOfJudgement } from "../explain/verdict.ts";
 import { mergeBlobs, readBlob } from "../files/blob.ts";
 import { writeCampaign } from "../files/campaign.ts";
 import { tellCi } from "../files/ci.ts";
 import { KnownCauses } from "../files/known-causes.ts";
-import { lineOfFailure, openKnownFailures } from "../files/known-failures.ts";
+import { linesOfNewFailures, openKnownFailures } from "../files/known-failures.ts";
 import { newCommand, runVerb } from "../host/command.ts";
 import { afterVerdict, UsageError } from "../host/exit-code.ts";
 import { addHelp, type HelpText } from "../host/help.ts";
 import { requireWritableDirectory } from "../host/output.ts";
+import { printResult } from "../host/print.ts";
 
 interface Flags {
   readonly out: string;
@@ -91,8 +92,6 @@ async function merge(paths: readonly string[], flags: Flags): Promise<number> {
   const unseen = problems.filter(({ name }) => name === "unseen").map(({ text }) => text);
   const { numbers: missing, count } = merged.missingShards;
   const acceptOf = accepted?.acceptCommands(files.map(dirname));
-  for (const { causes } of flags.json ? failingCausesOf(campaign) : [])
-    for (const line of row("accept", acceptOf?.(causes))) process.stderr.write(`${line}\n`);
   const gap = problems.find(({ name }) => name === "all shards");
   if (gap !== undefined) {
     process.stderr.write(
@@ -103,30 +102,24 @@ async function merge(paths: readonly string[], flags: Flags): Promise<number> {
   const { account, untested } = judgement;
   const unfinished = blobs.filter(({ blob }) => blob.isUnfinished && missing.includes(blob.shard.index));
   const notes = [
-    ...unfinished.flatMap(({ path }) =>
-      row("shard", `${path} is unfinished: it counts as missing, but its runs count`),
-    ),
-    ...known.filter(({ isNew }) => isNew).map(lineOfFailure),
+    ...unfinished.flatMap(({ path }) => row("note", `${path} is unfinished: it counts as missing, but its runs count`)),
+    ...linesOfNewFailures(known),
     ...(accepted?.linesOfUnmatched(campaign.runs, files.map(dirname)) ?? []),
   ];
-  const lines = flags.json
-    ? [
-        JSON.stringify({
-          verdict,
-          tested,
-          runs: total,
-          failures,
-          unseen,
-          account,
-          untested,
-          page,
-          missingShards: missing,
-          known,
-          tool: toolVersion,
-        }),
-      ]
-    : shown(linesOfEnding(campaign, { notes, page, acceptOf, shards: files.length }), flags.verbose);
-  process.stdout.write(`${lines.join("\n")}\n`);
+  const result = {
+    verdict,
+    tested,
+    runs: total,
+    failures,
+    unseen,
+    account,
+    untested,
+    page,
+    missingShards: missing,
+    known,
+  };
+  if (flags.json) process.stdout.write(`${JSON.stringify({ ...result, tool: toolVersion })}\n`);
+  printResult(linesOfEnding(campaign, { notes, page, acceptOf, shards: files.length }), flags);
   return exitCodeOfJudgement(judgement);
 }
 

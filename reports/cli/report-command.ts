@@ -6,11 +6,12 @@ import { verdictForCommand } from "../../scenarios/check/expected-violation.ts";
 import { flag } from "../campaign/flags.ts";
 import { linesOfCluster } from "../explain/cluster-text.ts";
 import { linesOfRun } from "../explain/run-text.ts";
-import { row, shown } from "../explain/screen.ts";
+import { row } from "../explain/screen.ts";
 import { exitCodeOfVerdict } from "../explain/verdict.ts";
 import { rewriteReport } from "../files/rewrite-report.ts";
 import { newCommand, runVerb } from "../host/command.ts";
 import { addHelp, type HelpText } from "../host/help.ts";
+import { printResult } from "../host/print.ts";
 import { simulatorScript } from "../page/scripts.ts";
 
 const help: HelpText = { examples: ["faultline report reports/out/leader-killed-7-etcd"] };
@@ -29,9 +30,9 @@ export function runReport(argv: readonly string[]): Promise<number> {
     const { run, missing } = rewriteReport(path, simulatorScript());
     const notes = [
       ...(run.cluster ? linesOfCluster(run.cluster) : []),
-      ...missing.flatMap((text) => row("missing", text)),
+      ...missing.flatMap((text) => row("note", text)),
     ];
-    process.stdout.write(`${shown(linesOfRun(run, path, { notes }), verbose).join("\n")}\n`);
+    printResult(linesOfRun(run, path, { notes }), { verbose });
     return exitCodeOfVerdict(verdictForCommand(run));
   });
 }

@@ -13,7 +13,7 @@ import { type Counts, type OutcomesByKind, sumCounts, sumTallies, totalOf } from
 import { amountText, countText, durationText } from "../host/html.ts";
 import { linesOfExcusedFailures } from "./excused-text.ts";
 import { shortened } from "./explanation.ts";
-import { details, firstNames, type Line, row } from "./screen.ts";
+import { details, firstNames, type Line, row, rows } from "./screen.ts";
 
 /** The words for the three outcomes. */
 export const outcomeWords = {
@@ -21,31 +21,80 @@ export const outcomeWords = {
   commands: { ok: "passed", failed: "failed", unknown: "killed" },
 } as const;
 
-const faultsShownMax = 8;
-const commandsShownMax = 4;
+const faultsShownMax = 4;
 
-/** After a violation, all but the faults and the points are details, and the search was not too short to find a bug. */
+/** After a violation, the points and the failures of a suite still matter, and the search was not too short to find a bug. */
 export function linesOfAccount(account: Account, verdict: VerdictWord): Line[] {
   const isViolated = verdict === "violated";
   const short = isViolated ? undefined : account.short;
   const excused = excusedText(
     Object.fromEntries(Object.entries(account.excused).filter(([by]) => !ofSuites.includes(by))),
   );
-  const load = [
-    ...linesOfCalls(account),
-    ...linesOfCommands(account),
-    ...row("excused", excused && `${excused}; these do not count as failures`),
-  ];
+  const points = linesOfPoints(account);
   return [
-    ...details(load, isViolated),
+    ...details(linesOfLoad(account), isViolated || points.length > 0),
+    ...points,
+    ...details(row("", statesText(account)), isViolated || !hasSampledStates(account)),
+    ...details(row("excused", excused && `${excused}; these do not count as failures`), isViolated),
     ...linesOfSuite(account),
     ...linesOfExcusedFailures(account),
-    ...linesOfFaults(account),
-    ...linesOfPoints(account),
-    ...details(row("states", statesText(account)), isViolated),
-    ...row("short", short && `${shortText(short)}${short.command === null ? "" : `; run: ${short.command}`}`),
+    ...rows(
+      "untested",
+      short ? [shortText(short), short.command !== null && `for a sufficient search, run: ${short.command}`] : [],
+    ),
   ];
 }
+
+/** One line has the calls and the most frequent faults. Their outcomes and all other faults are details. */
+function linesOfLoad(account: Account): Line[] {
+  const {
+    calls: { watch, ...calls },
+    commands,
+    points = [],
+    skipped,
+    longestOutageMs,
+    never,
+    runs,
+    uncountedRuns,
+  } = account;
+  if (runs === 0 && uncountedRuns > 0)
+    return row(
+      "tried",
+      `${amountText(uncountedRuns, "run")} without a history, so their calls and faults are not counted`,
+    );
+  const { ok = 0, failed = 0, unknown = 0 } = sumCounts(Object.values(calls));
+  const [callCount, commandCount] = [ok + failed + unknown, totalOf(sumCounts(Object.values(commands)))];
+  const made = madeFaultsOf(account).map(([name, count]) => `${countText(count)} ${name}`);
+  const isCut = made.length > faultsShownMax + 1;
+  const load = [
+    callCount > 0 && `${amountText(callCount, "call")}${ok < callCount ? ` (${countText(ok)} answered)` : ""}`,
+    commandCount > 0 && amountText(commandCount, "command"),
+  ]
+    .filter(Boolean)
+    .join(" and ");
+  // A recorded history need not have its faults.
+  const faults =
+    `${firstNames(made, faultsShownMax)}${isCut ? " kinds of faults" : ""}` ||
+    (skipped.length > 0 || never !== null ? "no fault" : "");
+  // In a search of points, a correct command can fail in every counted run.
+  const needsNote = points.some(({ runs }) => runs > 0) && Object.values(commands).some(({ ok }) => ok === 0);
+  const lines = rows("tried", [
+    [load, faults].filter(Boolean).join(" under "),
+    failed + unknown > 0 && `${countText(failed)} refused, ${countText(unknown)} with an unknown outcome`,
+    outcomeTexts(calls, "calls").join("; "),
+    watch && `besides these calls: ${outcomeTexts({ watch }, "calls").join()}`,
+    `${outcomeTexts(commands, "commands").join("; ")}${needsNote ? " (under faults; successful runs without faults are not counted)" : ""}`,
+    isCut && `further faults: ${made.slice(faultsShownMax).join(", ")}`,
+    longestOutageMs > 0 && `longest injected outage ${durationText(longestOutageMs)}`,
+    skipped.length > 0 && `${skippedText(account)}:`,
+    ...skipped.map(({ text, count }) => `  ${countText(count)} ${shortened(text.replace(/^\w+(?=:)/, kindsTextOf))}`),
+    uncountedRuns > 0 && `counted in ${countText(runs)} of ${amountText(runs + uncountedRuns, "run")}`,
+  ]);
+  return [...lines.slice(0, 1), ...details(lines.slice(1))];
+}
+
+const hasSampledStates = ({ points = [] }: Account): boolean =>
+  points.some(({ states }) => states !== undefined && states.singlesPoints + states.sampledPoints > 0);
 
 const ofSuites: readonly string[] = [interruptions, lateExcuses].flatMap(Object.values);
 
@@ -58,8 +107,8 @@ function linesOfSuite({ excused }: Account): Line[] {
     );
   };
   return [
-    ...row("suite", textOf(Object.values(interruptions), "interrupted", "by")),
-    ...row("suite", textOf(Object.values(lateExcuses), "failed after the recovery", "because of")),
+    ...row("excused", textOf(Object.values(interruptions), "the suite was interrupted", "by")),
+    ...row("excused", textOf(Object.values(lateExcuses), "the suite failed after the recovery", "because of")),
   ];
 }
 
@@ -71,9 +120,7 @@ function linesOfPoints(account: Account): Line[] {
   const parts = [...Map.groupBy(points, ({ name }) => (name.endsWith(inRecovery) ? "recoveries" : "test"))];
   const each = points.map(({ name, runs, total }) => `${countText(runs)} of ${countText(total)} with ${name}`);
   return [
-    ...parts.flatMap(([part, rows]) =>
-      row("tried", `${parts.length > 1 ? `in the ${part}: ` : ""}${pointsText(rows)}`),
-    ),
+    ...parts.flatMap(([part, own]) => row("tried", `${parts.length > 1 ? `in the ${part}: ` : ""}${pointsText(own)}`)),
     ...details(
       row("", `${each.join(", ")}${sharesRuns(account) ? "; points with the same outcome can share one run" : ""}`),
     ),
@@ -85,7 +132,10 @@ function pointsText(points: readonly TriedPoints[]): string {
   const groups = [...Map.groupBy(points, ({ runs, total }) => (runs === total ? "all" : runs === 0 ? "none" : "some"))];
   const texts = groups.map(([share, rows]) => {
     const sumOf = (field: "runs" | "total"): number => rows.reduce((sum, it) => sum + it[field], 0);
-    const names = rows.map(({ name }) => name.replace(inRecovery, "")).join(", ");
+    const names = firstNames(
+      rows.map(({ name }) => name.replace(inRecovery, "")),
+      faultsShownMax + 1,
+    );
     return share === "all"
       ? `${names} at each possible point (${countText(sumOf("total"))})`
       : `${names} at ${countText(sumOf("runs"))} of ${amountText(sumOf("total"), "point")}`;
@@ -127,37 +177,18 @@ export function madeFaultsText(runs: readonly RunSummary[]): string {
   return firstNames(texts, 3) || "no fault";
 }
 
-function linesOfFaults(account: Account): Line[] {
-  const { skipped, longestOutageMs, never, runs, uncountedRuns } = account;
-  const made = madeFaultsOf(account).map(([name, count]) => `${countText(count)} ${name}`);
-  if (runs === 0 && uncountedRuns > 0)
-    return row(
-      "faults",
-      `not counted in ${amountText(uncountedRuns, "run")}; only runs with a history count, and small scopes have none`,
-    );
-  if (made.length + skipped.length === 0 && never === null) return [];
-  const rest = made.length > faultsShownMax + 1 ? made.slice(faultsShownMax) : [];
-  const texts = [
-    `${firstNames(made, faultsShownMax) || "none"}${rest.length > 0 ? " kinds" : ""}`,
-    ...(longestOutageMs > 0 ? [`longest injected outage ${durationText(longestOutageMs)}`] : []),
-    ...(skipped.length > 0 ? [skippedText(account)] : []),
-    ...(uncountedRuns > 0 ? [`counted in ${countText(runs)} of ${amountText(runs + uncountedRuns, "run")}`] : []),
-  ];
-  const reasons = skipped.flatMap(({ text, count }) =>
-    row("skipped", `${countText(count)} ${shortened(text.replace(/^\w+(?=:)/, kindsTextOf))}`),
-  );
-  return [...row("faults", texts.join("; ")), ...details([...row("", rest.join(", ")), ...reasons])];
-}
-
 /** A value of 0 ends these faults. */
 const resettable: readonly string[] = ["clockDrift", "slowDisk", "slowLinks"] satisfies CountedKind[];
 
 /** For the account of a history without its plan, which can count more faults than its run did. */
-export function linesOfResets(account: Account): Line[] {
+export function linesOfResets(account: Account): readonly Line[] {
   const names = madeFaultsOf(account).flatMap(([name]) => (resettable.includes(name) ? name : []));
-  return row(
-    "",
-    names.length > 0 && `a history lacks the values of faults, so each reset of ${names.join(" or ")} to 0 counts too`,
+  return details(
+    row(
+      "note",
+      names.length > 0 &&
+        `a history lacks the values of faults, so each reset of ${names.join(" or ")} to 0 counts too`,
+    ),
   );
 }
 
@@ -174,33 +205,6 @@ export function callCountOf(counted: Pick<Account, "calls"> | undefined, recorde
 /** The same for runs or their totals. A run of a small scope counts its steps. */
 export const callsOfRuns = (runs: readonly (TalliedRun & { readonly operations: number })[]): number =>
   runs.reduce((sum, run) => sum + callCountOf(tallyOfRun(run), run.operations), 0);
-
-/** A kind without any success also has an entry among the gaps. */
-function linesOfCalls({ calls: { watch, ...calls } }: Account): Line[] {
-  const all = Object.values(calls);
-  if (all.length === 0 && watch === undefined) return [];
-  const { ok = 0, failed = 0, unknown = 0 } = sumCounts(all);
-  const sums = [
-    `${countText(ok)} answered`,
-    ...(failed > 0 ? [`${countText(failed)} refused`] : []),
-    ...(unknown > 0 ? [`${countText(unknown)} with an unknown outcome`] : []),
-  ];
-  return [
-    ...row("calls", `${countText(ok + failed + unknown)} in all: ${sums.join(", ")}`),
-    ...details(row("", outcomeTexts(calls, "calls").join("; "))),
-    ...details(row("", watch && `besides these calls: ${outcomeTexts({ watch }, "calls").join()}`)),
-  ];
-}
-
-/** In a search of points, a correct command can fail in every counted run. */
-function linesOfCommands({ commands, points = [] }: Account): Line[] {
-  const needsNote = points.some(({ runs }) => runs > 0) && Object.values(commands).some(({ ok }) => ok === 0);
-  const note = needsNote ? " (under faults; successful runs without faults are not counted)" : "";
-  const texts = outcomeTexts(commands, "commands");
-  const rest = texts.splice(commandsShownMax);
-  const more = rest.length > 0 ? `; ${amountText(rest.length, "more command")}` : "";
-  return [...row("commands", `${texts.join("; ")}${more}${note}`), ...details(row("", rest.join("; ")))];
-}
 
 /** The most frequent kinds come first. */
 const outcomeTexts = (byKind: OutcomesByKind, load: keyof typeof outcomeWords): string[] =>

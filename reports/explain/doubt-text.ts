@@ -17,5 +17,6 @@ export const countOfDoubts = (result: Result): string[] =>
 export const linesOfDoubts = (result: Result): string[] =>
   doubtsIn(result).flatMap(({ name, reason, replay }) => [
     ...row("doubt", shortened(name)),
-    ...[...row("why", reason), ...row("repeat", replay)].map((line) => `  ${line}`),
+    ...row("", reason),
+    ...row("repeat", replay),
   ]);

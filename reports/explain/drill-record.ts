@@ -8,15 +8,13 @@ import type { RunResult } from "../../scenarios/verdict/run-result.ts";
 import { likelyBugsOf } from "../../scenarios/verdict/signature/etcd-bugs.ts";
 import { byStoreCheck } from "../../scenarios/workloads/index.ts";
 import { amountText, countText, durationText, utcText } from "../host/html.ts";
-import { linesOfImpacts } from "./impact-table.ts";
-import { type Label, row } from "./screen.ts";
+import { impactTable } from "./impact-table.ts";
+import { row, rows } from "./screen.ts";
 
 /** A run or its summary. */
 export type RecordedDrill = Omit<RunResult, "plan" | "history">;
 
 interface Fact {
-  readonly label: Label;
-  /** For a page. */
   readonly title: string;
   readonly text: string;
 }
@@ -31,17 +29,24 @@ export function recordOf(runs: readonly RecordedDrill[]): Fact[] {
   const clusters = new Set((begun.length > 0 ? begun : runs).map(clusterText));
   const [startedAt] = runs.flatMap((run) => run.startedAt ?? []).sort();
   return [
-    { label: "cluster", title: "Cluster", text: [...clusters].join("; ") },
-    { label: "date", title: "Date", text: startedAt ? `${utcText(startedAt).slice(0, 19)} UTC` : "not recorded" },
-    { label: "made", title: "Faults", text: faultsText(runs) },
-    { label: "lost", title: "Lost writes", text: lostText(runs) },
-    { label: "gap", title: "Longest gap", text: gapText(runs) },
+    { title: "Cluster", text: [...clusters].join("; ") },
+    { title: "Date", text: startedAt ? `${utcText(startedAt).slice(0, 19)} UTC` : "not recorded" },
+    { title: "Faults", text: faultsText(runs) },
+    { title: "Lost writes", text: lostText(runs) },
+    { title: "Longest gap", text: gapText(runs) },
   ];
 }
 
 /** The facts, and a row for each fault. */
-export const linesOfRecord = (runs: readonly RecordedDrill[]): string[] =>
-  hasRecord(runs) ? [...recordOf(runs).flatMap(({ label, text }) => row(label, text)), ...linesOfImpacts(...runs)] : [];
+export function linesOfRecord(runs: readonly RecordedDrill[]): string[] {
+  if (!hasRecord(runs)) return [];
+  const [cluster, date, faults, lost, gap] = recordOf(runs).map(({ text }) => text);
+  return [
+    ...rows("run", [cluster, `date: ${date}`]),
+    ...row("tried", `faults: ${faults}`),
+    ...rows("impact", [`lost writes: ${lost}`, `longest gap: ${gap}`, ...impactTable(...runs)]),
+  ];
+}
 
 function clusterText(run: RecordedDrill): string {
   const tested = testedOf(run);

@@ -16,7 +16,7 @@ export type DrillTrial =
   | { readonly problem: string };
 
 export function drillTrialText(trial: DrillTrial): string {
-  if ("problem" in trial) return `no drill ran: ${trial.problem}`;
+  if ("problem" in trial) return `not tried on real processes: ${trial.problem}`;
   const { attempts, isShown, skipped } = trial;
   const without = skipped.length === 0 ? "" : `, in which faults of these kinds were skipped: ${skipped.join(", ")}`;
   if (isShown) return `real processes broke the same rule in drill ${attempts}${without}`;

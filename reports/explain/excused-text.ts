@@ -5,7 +5,7 @@
 import { testNameText } from "../../scenarios/verdict/excused-failures.ts";
 import type { Tally } from "../../scenarios/verdict/tally.ts";
 import { amountText } from "../host/html.ts";
-import { details, indented, type Line, row } from "./screen.ts";
+import { details, type Line, row } from "./screen.ts";
 
 type Result = Pick<Tally, "excusedFailures">;
 
@@ -16,10 +16,7 @@ export function linesOfExcusedFailures({ excusedFailures = [] }: Result): Line[]
   const blocks = excusedFailures.map(({ test, location, error, fault, runs, replay }) => {
     const subject = `${testNameText(test)}${location ? ` at ${location}` : ""}`;
     const when = fault ? `; ${runs > 1 ? "for example " : ""}${fault}` : "";
-    return [
-      ...row("excused", `in ${amountText(runs, "run")}, ${subject}: ${error}${when}`),
-      ...indented(row("repeat", replay)),
-    ];
+    return [...row("excused", `in ${amountText(runs, "run")}, ${subject}: ${error}${when}`), ...row("repeat", replay)];
   });
   const rest = blocks.splice(shownMax);
   return [

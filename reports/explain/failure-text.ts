@@ -15,14 +15,13 @@ import {
   type ExplainableRun,
   type Explanation,
   explanationOf,
-  extraLegend,
   firstViolationOf,
   linesOfOutputs,
   linesOfSteps,
   shortened,
 } from "./explanation.ts";
 import { repeatLine, slipText } from "./repeat-line.ts";
-import { details, firstRows, indented, type Line, row } from "./screen.ts";
+import { beside, details, firstRows, type Line, row, rows } from "./screen.ts";
 import { findingOf } from "./verdict.ts";
 
 type Told = Omit<Explanation, "repeat"> & {
@@ -41,91 +40,99 @@ export function linesOfFinding(
   const { failed, of = 0 } = run.reduced ?? {};
   return [
     ...linesOfChecks(run, explanation, hidesSteps),
-    ...indented([
-      ...row("finding", findingOf(run)),
-      ...likelyCausesOf(run).flatMap(({ text, url }) => row("likely", `${text}: ${url}`)),
-      ...row("known", run.known),
-      ...linesOfSignatures(run),
-      ...others,
-      ...row("drill", run.drill && drillTrialText(run.drill)),
-      ...row("repeats", of > 0 && `${failed} of ${amountText(of, "time")}`),
-      ...linesOfCommands(run, explanation, directory),
-      ...linesOfDebug(run, directory),
-    ]),
+    ...linesOfSignatures(run),
+    ...likelyCausesOf(run).flatMap(({ text, url }) => row("cause", `probably ${text}: ${url}`)),
+    ...others,
+    ...row("note", findingOf(run)),
+    ...row("note", keptText(run)),
+    ...row("note", run.drill && drillTrialText(run.drill)),
+    ...row("note", of > 0 && `the shrunk plan failed again in ${failed} of ${amountText(of, "drill")}`),
+    ...linesOfDebug(run, directory),
+    ...linesOfCommands(run, explanation, directory),
   ];
 }
+
+/** Undefined unless the plan of the run is from `--known`. */
+export const keptText = ({ known }: Pick<ExplainableRun, "known">): string | undefined =>
+  known && `this is the kept plan ${known}`;
 
 /** The command for `loopRemedy`, if the run has such a loop and was kept. */
 export function linesOfDebug({ checks }: Pick<ExplainableRun, "checks">, directory: string | undefined): string[] {
   if (directory === undefined || !checks.some(({ detail }) => detail.includes(loopRemedy))) return [];
-  return row("debug", faultlineLine(["replay", `${directory}/plan.json`, "--debug"]));
+  return row("advice", `for a debugger, run: ${faultlineLine(["replay", `${directory}/plan.json`, "--debug"])}`);
 }
 
 /** The heading, the explanation of the first violation, and a line for each other check that does not hold. */
 export function linesOfChecks(
-  run: Pick<ExplainableRun, "verdict" | "checks" | "shrinking"> & OfScenario,
+  run: Pick<ExplainableRun, "verdict" | "checks" | "shrinking" | "causes"> & OfScenario,
   told: Told | undefined,
   hidesSteps = false,
 ): Line[] {
-  const [checks, { shrinking }] = [shownChecksOf(run), run];
+  const [checks, { shrinking, causes = [] }] = [shownChecksOf(run), run];
   const [, ...also] = checks.filter(({ verdict }) => verdict === "violated");
   const undecided = checks.filter(({ verdict }) => verdict === "unknown");
   // A violation leaves other checks without the order of writes that they need.
   const isConsequence = ({ needs }: CheckResult): boolean => told !== undefined && needs !== undefined;
   return [
     ...(told === undefined
-      ? row("problem", testedTooLittle(run) ? "too little was tested for a verdict" : "a check could not be decided")
+      ? row("untested", testedTooLittle(run) ? "too little was tested for a verdict" : "a check could not be decided")
       : [
-          ...row(failsAsExpected(run) ? "caught" : "failure", told.name),
+          ...row(failsAsExpected(run) ? "excused" : "failure", told.name),
           ...(hidesSteps ? withHiddenSteps(told) : linesOfExplanation(told, run)),
           ...details(linesOfOtherFaults(told)),
         ]),
-    ...indented([
-      ...also.flatMap(({ name, detail }) =>
-        row("violated", `${name}: ${shortened(detail)}${shrinking ? " (before shrinking)" : ""}`),
+    ...also.flatMap(({ name, detail }) =>
+      details(
+        row("cause", `also violates ${name}${shrinking ? " before shrinking" : ""}: ${shortened(detail)}`),
+        // Its signature has a line.
+        causes.some(({ check }) => check === name),
       ),
-      ...[...Map.groupBy(undecided, ({ detail }) => detail)].flatMap(([reason, group]) =>
-        details(
-          row("unknown", `${group.map(({ name }) => name).join(", ")}: ${reasonText(reason)}`),
-          group.every(isConsequence),
-        ),
-      ),
-    ]),
+    ),
+    ...[...Map.groupBy(undecided, ({ detail }) => detail)].flatMap(([reason, group]) => {
+      const text = `${group.map(({ name }) => name).join(", ")}: ${reasonText(reason)}`;
+      return details(told ? row("untested", `undecided ${text}`) : row("", text), group.every(isConsequence));
+    }),
   ];
 }
 
-/** The message and the steps, indented. */
+/** The lines below the name of a failure: its message and its steps. */
 export const linesOfExplanation = (
   { check, rule, sentence, outputs, origin, advice, steps, ownTimes }: Told,
   run: OfScenario = {},
 ): string[] => [
-  `  violated ${shownCheckName(check, run)}${rule === check ? "" : ` (${rule})`}: ${sentence}`,
-  ...linesOfOutputs(outputs).map((line) => `    ${line}`),
-  ...row(origin === extraLegend ? "" : "origin", origin).map((line) => `  ${line}`),
+  ...row("", `violates ${shownCheckName(check, run)}${rule === check ? "" : ` (${rule})`}: ${beside(sentence)}`),
+  ...rows("", [...linesOfOutputs(outputs), origin]),
   ...linesOfSteps(steps, ownTimes),
-  ...row("advice", advice).map((line) => `  ${line}`),
+  ...row("advice", advice),
 ];
 
 const linesOfOtherFaults = ({ otherFaults, ownTimes }: Told): string[] =>
-  otherFaults === undefined ? [] : ["  The steps leave out:", ...linesOfSteps(otherFaults, ownTimes)];
+  otherFaults === undefined ? [] : [...row("note", "the steps leave out:"), ...linesOfSteps(otherFaults, ownTimes)];
 
 function withHiddenSteps(told: Told): Line[] {
   const lines = linesOfExplanation(told);
-  const hint = `${countText(told.steps.length)}, which --verbose lists; fix the first failure, which may be the same bug`;
-  return [...lines.slice(0, 1), ...indented(row("steps", hint)), ...details(lines.slice(1))];
+  const hint = `fix the first failure, which may be the same bug; --verbose lists the ${amountText(told.steps.length, "step")} of this one`;
+  return [...lines.slice(0, 1), ...details(lines.slice(1)), ...row("advice", hint)];
 }
 
 const reasonLinesMax = 12;
 
 /** The first line of a reason can be a client's error. The next ones then say which node was not ready, and the remedy. */
 const reasonText = (reason: string): string =>
-  reason
-    .split("\n", reasonLinesMax)
-    .map((line) => shortened(line))
-    .join("\n    ");
+  beside(
+    reason
+      .split("\n", reasonLinesMax)
+      .map((line) => shortened(line))
+      .join("\n"),
+  );
 
 /** The further signatures of a failure. Each can be a second bug. */
-export const linesOfHarms = (harms: readonly string[]): readonly Line[] => firstRows("with", harms, 3);
+export const linesOfHarms = (harms: readonly string[], max = 3): readonly Line[] =>
+  firstRows(
+    "cause",
+    harms.map((harm) => `also ${harm}`),
+    max,
+  );
 
 function linesOfSignatures(run: ExplainableRun): Line[] {
   const { causes = [] } = run;
@@ -134,8 +141,10 @@ function linesOfSignatures(run: ExplainableRun): Line[] {
   return toldCausesOf(causes).flatMap(({ cause, known }, at) => {
     const told = shrunkCauseOf(cause, run);
     return [
-      ...(known === undefined ? details(row("cause", told), at === 0 && quotesMessage) : row("known", told)),
-      ...details(row("was", told !== cause && `${cause} (before shrinking)`)),
+      ...(known === undefined
+        ? details(row("cause", told), at === 0 && quotesMessage)
+        : row("excused", `known cause: ${told}`)),
+      ...details(row("", told !== cause && `before shrinking: ${cause}`)),
       ...linesOfHarms(harmsOf(cause, [causes])),
     ];
   });
@@ -148,14 +157,17 @@ function linesOfCommands(
 ): Line[] {
   const original = repeatLine(run);
   if (run.shrinking === undefined || explanation === undefined) return row("repeat", original);
-  const { parts, partsBefore, cause } = run.shrinking;
+  const { parts, partsBefore, cause, continuation } = run.shrinking;
   const change =
-    parts === partsBefore ? "no part was removed" : `from ${countText(partsBefore)} to ${amountText(parts, "part")}`;
+    parts === partsBefore
+      ? "shrinking removed no part"
+      : `shrunk from ${countText(partsBefore)} to ${amountText(parts, "part")}`;
   const found = directory === undefined ? original : faultlineLine(["replay", `${directory}/plan.json`]);
   return [
-    ...details(row("shrunk", change), parts === partsBefore),
-    ...details(row("original", original)),
-    ...row("confirm", cause && slipText(`the found plan: ${found}`)),
+    ...details(row("note", change), parts === partsBefore),
+    ...details(row("note", `the run before shrinking: ${original}`)),
+    ...row("advice", continuation && `shrinking stopped at its limit; to continue, run: ${continuation}`),
+    ...row("advice", cause && slipText(`the found plan: ${found}`)),
     ...row("repeat", explanation.repeat),
   ];
 }

@@ -5,9 +5,9 @@ import type { CheckResult } from "../../scenarios/check/verdict.ts";
 import { programCheck } from "../../scenarios/targets/client/program-failure.ts";
 import { commandsCheck } from "../../scenarios/targets/folder/run/command-check.ts";
 import type { Counts } from "../../scenarios/verdict/tally.ts";
-import { amountText, countText } from "../host/html.ts";
+import { amountText } from "../host/html.ts";
 import { shortened } from "./explanation.ts";
-import { details, type Line, row } from "./screen.ts";
+import { details, firstNames, type Line, row, rows } from "./screen.ts";
 
 /** These checks are the reason for most tests, so they come first, each with its promise. */
 const promises = new Map([
@@ -28,38 +28,40 @@ export const heldChecksOf = (checks: readonly CheckResult[]): CheckResult[] =>
 export const rankedChecks = (runsByCheck: Counts): [name: string, runs: number][] =>
   Object.entries(runsByCheck).sort(([a, x], [b, y]) => rankOf(a) - rankOf(b) || y - x);
 
+const namesShownMax = 5;
+
+const linesOfNames = (names: readonly string[], evidence: readonly string[]): Line[] => [
+  ...row("checked", firstNames(names, namesShownMax)),
+  ...details(rows("", evidence)),
+];
+
 /**
- * The evidence of the first check, and the names of the others.
+ * The names of the checks. The evidence of each is a detail.
  *
  * @param operations all that the run has
  */
 export function linesOfHeldInRun(checks: readonly CheckResult[], operations = 0): Line[] {
-  const [first, ...others] = heldChecksOf(checks);
-  const evidenceOf = ({ name, detail }: CheckResult): string => `${name}: ${shortened(detail)}`;
-  const whole = first ? evidenceOf(first) : "";
-  // A result has one count of calls, so that of the ordered ones is a detail.
-  const plain = whole.replace(/(?<=^linearizable: )\d+ operations? fits?/, "the calls fit");
-  const isPart = first?.method === "witness" && first.judged < operations;
-  const rest = isPart ? "; the other calls were refused, got no answer, or need not be linearizable" : "";
-  return [
-    ...row("held", plain),
-    ...row("", others.length > 0 && `also ${others.map(({ name }) => name).join(", ")}`),
-    ...details(row("", plain !== whole && whole + rest)),
-    ...details(others.flatMap((check) => row("", evidenceOf(check)))),
-  ];
+  const held = heldChecksOf(checks);
+  const evidenceOf = ({ name, detail, method, judged }: CheckResult): string =>
+    method === "witness" && judged < operations
+      ? `${name}: ${shortened(detail)}; the other calls were refused, got no answer, or need not be linearizable`
+      : `${name}: ${shortened(detail)}`;
+  return linesOfNames(
+    held.map(({ name }) => name),
+    held.map(evidenceOf),
+  );
 }
 
-/** Says in how many runs each check held with evidence. */
+/** The details say in how many runs each check held with evidence. */
 export function linesOfHeld(runsByCheck: Counts): Line[] {
   const ranked = rankedChecks(runsByCheck);
-  const [name = "", runs = 0] = ranked[0] ?? [];
-  const promise = promises.get(name);
-  const others = [...Map.groupBy(ranked.slice(promise === undefined ? 0 : 1), ([, count]) => String(count))]
-    .map(([, group], at) => {
-      const [[, count]] = group;
-      return `${group.map(([check]) => check).join(", ")} in ${at === 0 ? amountText(count, "run") : countText(count)}`;
-    })
-    .join("; ");
-  if (promise === undefined) return row("held", others);
-  return [...row("held", `${name} in ${amountText(runs, "run")}: ${promise}`), ...row("", others && `also ${others}`)];
+  const groups = [...Map.groupBy(ranked, ([name, runs]) => promises.get(name) ?? runs).values()];
+  return linesOfNames(
+    ranked.map(([name]) => name),
+    groups.map((group) => {
+      const [[name, runs]] = group;
+      const promise = promises.has(name) ? `: ${promises.get(name)}` : "";
+      return `${group.map(([check]) => check).join(", ")} in ${amountText(runs, "run")}${promise}`;
+    }),
+  );
 }

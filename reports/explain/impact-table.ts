@@ -7,7 +7,7 @@ import { outageFault } from "../../scenarios/history/procedure.ts";
 import { memberTitle } from "../../scenarios/history/tested.ts";
 import type { RunResult } from "../../scenarios/verdict/run-result.ts";
 import { type Columns, countText, durationText, utcText } from "../host/html.ts";
-import { row } from "./screen.ts";
+import { rows } from "./screen.ts";
 
 /** The parts of a run that the table shows. */
 export type WithImpacts = Pick<RunResult, "impacts" | "startedAt" | "tested">;
@@ -60,14 +60,13 @@ export function impactCellsOf(runs: readonly WithImpacts[]): { readonly columns:
 /** The heading and the rows, with aligned columns. Empty without a fault. */
 export function impactTable(...runs: readonly WithImpacts[]): string[] {
   const { columns, rows: faults } = impactCellsOf(runs);
-  const rows = faults.length === 0 ? [] : [Object.keys(columns), ...faults];
+  const table = faults.length === 0 ? [] : [Object.keys(columns), ...faults];
   const looks = Object.values(columns);
   const padded = (cell: string, column: number): string => {
-    const width = Math.max(...rows.map((cells) => cells[column]?.length ?? 0));
+    const width = Math.max(...table.map((cells) => cells[column]?.length ?? 0));
     return looks[column] === "number" ? cell.padStart(width) : cell.padEnd(width);
   };
-  return rows.map((cells) => cells.map(padded).join("  "));
+  return table.map((cells) => cells.map(padded).join("  "));
 }
 
-export const linesOfImpacts = (...runs: readonly WithImpacts[]): string[] =>
-  impactTable(...runs).flatMap((text, at) => row(at === 0 ? "impact" : "", text));
+export const linesOfImpacts = (...runs: readonly WithImpacts[]): string[] => rows("impact", impactTable(...runs));

@@ -2,7 +2,12 @@
  * The result of a command with one run, for a terminal.
  */
 
-import { expectationText, passes } from "../../scenarios/check/expected-violation.ts";
+import {
+  expectationText,
+  failsAsExpected,
+  passes,
+  verdictForCommand,
+} from "../../scenarios/check/expected-violation.ts";
 import { testedByAll, testedText } from "../../scenarios/history/tested.ts";
 import { presentMachine } from "../../scenarios/plan/machine-label.ts";
 import { accountOfRun } from "../../scenarios/verdict/account.ts";
@@ -14,10 +19,10 @@ import { shownChecksOf } from "./check-names.ts";
 import { linesOfDoubts } from "./doubt-text.ts";
 import { hasRecord, linesOfRecord } from "./drill-record.ts";
 import type { ExplainableRun } from "./explanation.ts";
-import { linesOfFinding } from "./failure-text.ts";
+import { keptText, linesOfFinding } from "./failure-text.ts";
 import { linesOfHeldInRun } from "./held-text.ts";
 import { linesOfImpacts } from "./impact-table.ts";
-import { details, indented, type Line, linesOfScreen, row } from "./screen.ts";
+import { details, type Line, linesOfScreen, row } from "./screen.ts";
 import { linesOfGaps, untoldOf } from "./untested-text.ts";
 import { headlineOf } from "./verdict.ts";
 
@@ -38,33 +43,32 @@ export function linesOfRun(
   const { verdict } = run;
   const { account, untested } = accountOfRun(run);
   const isRecord = hasRecord([run]);
+  // The command of a shrunk run repeats another plan, which has another digest.
+  const digest = run.digest && run.shrinking === undefined ? `digest ${run.digest}` : undefined;
   return linesOfScreen({
-    record: linesOfRecord([run]),
+    head: isRecord ? linesOfRecord([run]) : linesOfTested([run], digest),
     failures:
-      verdict === "holds" || hasOnlyDoubts(run)
-        ? []
-        : [[...linesOfFinding(run, directory), ...indented(row("accept", accept))]],
+      verdict === "holds" || hasOnlyDoubts(run) ? [] : [[...linesOfFinding(run, directory), ...row("accept", accept)]],
     summary: [
-      ...(isRecord ? [] : linesOfTested([run])),
       ...details(linesOfHeldInRun(shownChecksOf(run), run.operations), verdict === "violated" && !isRecord),
       ...(account.runs === 0 ? [] : linesOfAccount(account, verdict)),
+      ...row("tried", schedulesText(run)),
       ...(isRecord ? [] : linesOfImpacts(run)),
       ...linesOfGaps({ verdict, account, untested: untoldOf({ ...run, untested }) }),
       ...row(
-        "limit",
+        "untested",
         run.limit &&
-          `the run reached a limit of recovery, and ${run.blocked ? "was only blocked" : "may have lost a write or a vote"}: ${run.limit}`,
+          `the run reached a limit of recovery, after which ${run.blocked ? "no progress is promised" : "a write or a vote may be lost"}: ${run.limit}`,
       ),
-      ...row("known", verdict === "holds" && run.known),
-      ...row("tried", schedulesText(run)),
+      ...row("note", verdict === "holds" && keptText(run)),
       ...row("note", otherMachineText(run)),
-      ...row("expected", expectationText(run)),
-      ...row("digest", run.digest && `${run.digest}${run.shrinking ? " (before shrinking)" : ""}`),
+      ...row("note", expectationText(run)),
       ...linesOfDoubts(run),
       ...notes,
     ],
-    verdict: headlineOf(run),
     page: directory && `${directory}/report.html`,
+    verdict: verdictForCommand(run),
+    figures: `${headlineOf(run)}${failsAsExpected(run) ? ", violated as expected" : ""}`,
   });
 }
 
@@ -82,8 +86,15 @@ export function otherMachineText({ recordedOnMachine }: Pick<ExplainableRun, "re
   return `the plan was recorded on simulated machine ${recordedOnMachine}, and this is machine ${presentMachine}, so it may miss a bug that is still there; confirm a fix with a new search`;
 }
 
-/** One line for each program that these runs tested. For a folder, it adds only a hash to the line `world`. */
-export const linesOfTested = (runs: Parameters<typeof testedByAll>[0], { hasWorldLine = true } = {}): Line[] =>
-  testedByAll(runs).flatMap((tested) =>
-    details(row("tested", testedText(tested)), hasWorldLine && tested.commands !== undefined),
-  );
+/** One line for each program that these runs tested. Its flags and the hash of its code are details. */
+export function linesOfTested(runs: Parameters<typeof testedByAll>[0], extent?: string): Line[] {
+  const worlds = new Set(runs.map(({ world }) => (world === "sim" ? "simulated" : "on real processes")));
+  return testedByAll(runs).flatMap((tested) => {
+    const isUnnamed = tested.commands !== undefined || (tested.version ?? tested.server ?? tested.store) === undefined;
+    const name = isUnnamed ? (tested.command ?? tested.program) : testedText({ ...tested, flags: [] });
+    return [
+      ...row("run", [name, [...worlds].join(" and "), extent].filter(Boolean).join(", ")),
+      ...details(row("", testedText(tested) !== name && testedText(tested))),
+    ];
+  });
+}

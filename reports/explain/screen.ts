@@ -1,123 +1,28 @@
 /*
- * The lines of a result in a terminal. Each has a label of eight columns. `--verbose` adds the details, and changes no other
- * line.
+ * The layout of a result in a terminal. `--verbose` adds the details, and changes no other line.
  */
+import type { VerdictWord } from "../../scenarios/check/verdict.ts";
+import { type Label, type Line, margin, row, textOf } from "../host/labels.ts";
 
-/** A text that is always shown, or one that only `--verbose` shows. */
-export type Line = string | { readonly detail: string };
-
-/** The table in docs/verdicts.md explains each one. It is generated from test/docs/labels.ts. */
-export type Label =
-  | "accept"
-  | "advice"
-  | "also"
-  | "calls"
-  | "caught"
-  | "cause"
-  | "checked"
-  | "checks"
-  | "clients"
-  | "cluster"
-  | "command"
-  | "commands"
-  | "compose"
-  | "confirm"
-  | "cost"
-  | "damage"
-  | "date"
-  | "debug"
-  | "digest"
-  | "doubt"
-  | "drill"
-  | "except"
-  | "excused"
-  | "expected"
-  | "failure"
-  | "faults"
-  | "files"
-  | "finding"
-  | "format"
-  | "found"
-  | "gap"
-  | "held"
-  | "image"
-  | "impact"
-  | "known"
-  | "likely"
-  | "limit"
-  | "limits"
-  | "logs"
-  | "lost"
-  | "made"
-  | "met"
-  | "missing"
-  | "moved"
-  | "must run"
-  | "never"
-  | "node"
-  | "note"
-  | "origin"
-  | "original"
-  | "package"
-  | "page"
-  | "plan"
-  | "points"
-  | "problem"
-  | "reached"
-  | "record"
-  | "refused"
-  | "repeat"
-  | "repeats"
-  | "report"
-  | "scopes"
-  | "seen"
-  | "service"
-  | "shard"
-  | "short"
-  | "shrunk"
-  | "skipped"
-  | "states"
-  | "steps"
-  | "suite"
-  | "test"
-  | "tested"
-  | "tried"
-  | "unknown"
-  | "untested"
-  | "verified"
-  | "violated"
-  | "waiting"
-  | "warning"
-  | "was"
-  | "why"
-  | "with"
-  | "world"
-  | "wrote";
-
-/** Returns no line for a missing or empty text. An empty label continues the previous line. */
-export const row = (label: Label | "", text: string | false | undefined): string[] =>
-  text ? [`${label.padEnd(8)} ${text}`] : [];
-
-const textOf = (line: Line): string => (typeof line === "string" ? line : line.detail);
+export { type Line, row, shown } from "../host/labels.ts";
 
 /** Hides the lines unless the user gives `--verbose`. @param applies false leaves them as they are */
 export const details = (lines: readonly Line[], applies = true): readonly Line[] =>
   applies ? lines.map((line) => ({ detail: textOf(line) })) : lines;
 
-/** Moves the lines below the heading of a failure. */
-export const indented = (lines: readonly Line[]): Line[] =>
-  lines.map((line) => (typeof line === "string" ? `  ${line}` : { detail: `  ${line.detail}` }));
+/** Only the first text that is present gets the label. */
+export const rows = (label: Label | "", texts: readonly (string | false | undefined)[]): string[] =>
+  texts.filter(Boolean).flatMap((text, at) => row(at === 0 ? label : "", text));
 
-/** The texts to print. */
-export const shown = (lines: readonly Line[], isVerbose = false): string[] =>
-  lines.filter((line) => isVerbose || typeof line === "string").map(textOf);
+/** Keeps the further lines of a quoted text out of the column of the labels. */
+export const beside = (text: string): string => text.replace(/\n(?=.)/g, `\n${margin}`);
 
 /** Shows about `max` rows, and counts the others, which become details. */
-export function firstRows(label: Label, texts: readonly string[], max: number): readonly Line[] {
-  const rows = texts.flatMap((text) => row(label, text));
-  if (rows.length <= max + 1) return rows;
-  const rest = rows.slice(max);
-  return [...rows.slice(0, max), ...row(label, `${rest.length} more, which --verbose lists`), ...details(rest)];
+export function firstRows(label: Label | "", texts: readonly string[], max: number): readonly Line[] {
+  const all = texts.flatMap((text) => row(label, text));
+  if (all.length <= max + 1) return all;
+  const rest = all.slice(max);
+  return [...all.slice(0, max), ...row(label, `${rest.length} more, which --verbose lists`), ...details(rest)];
 }
 
 /** For example "kill, pause and 3 more". */
@@ -126,23 +31,24 @@ export const firstNames = (names: readonly string[], max: number): string =>
 
 /** The parts of each command's result, in their order. */
 export interface Screen {
-  /** The first facts of a drill on an operator's nodes. */
-  readonly record?: readonly Line[];
+  /** What has run. */
+  readonly head: readonly Line[];
   /** One block for each failure. */
   readonly failures: readonly (readonly Line[])[];
-  /** What was tested, what held, and what is missing. */
+  /** What held, what was tried, and what is missing. */
   readonly summary: readonly Line[];
-  /** It begins with "holds", "violated" or "unknown". */
-  readonly verdict: string;
   readonly page: string | undefined;
+  /** It must agree with the exit code. */
+  readonly verdict: VerdictWord;
+  readonly figures: string;
 }
 
-/** Empty lines set each failure apart. */
-export const linesOfScreen = ({ record = [], failures, summary, verdict, page }: Screen): Line[] => [
-  ...(record.length > 0 ? ["", ...record] : []),
+/** The verdict is the last line. Empty lines set each failure apart. */
+export const linesOfScreen = ({ head, failures, summary, page, verdict, figures }: Screen): Line[] => [
+  ...head,
   ...failures.flatMap((block) => ["", ...block]),
-  ...(failures.length + record.length > 0 ? [""] : []),
+  ...(failures.length > 0 ? [""] : []),
   ...summary,
-  verdict,
   ...row("report", page),
+  ...row(verdict, figures),
 ];

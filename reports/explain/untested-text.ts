@@ -3,6 +3,7 @@
  */
 
 import { kindsTextOf, shownNameOf } from "../../scenarios/plan/faults/fault-names.ts";
+import type { CountedKind } from "../../scenarios/plan/faults/kinds.ts";
 import type { Judgement } from "../../scenarios/verdict/command-verdict.ts";
 import type { RunResult } from "../../scenarios/verdict/run-result.ts";
 import { isCutOff, type Untested } from "../../scenarios/verdict/untested.ts";
@@ -32,11 +33,21 @@ export function linesOfUntested(untested: readonly Untested[]): string[] {
     ...sorted.slice(0, linesMax).map(untestedText),
     ...(sorted.length > linesMax ? [`${sorted.length - linesMax} more, which the page and --json list`] : []),
     ...(idle.length === 0 ? [] : [`${idle.length === 1 ? "check" : "checks"} ${idle.join(", ")}: nothing to judge`]),
-  ].map((text) => `untested ${text}`);
+  ].flatMap((text) => row("untested", text));
 }
 
 const reasonsShownMax = 3;
-const namesShownMax = 6;
+const namesShownMax = 4;
+
+/** They apply to a folder only if it makes such a call. For example, no sync can fail in a command that makes none. */
+const faultsOfCalls: readonly string[] = [
+  "failedWrite",
+  "failedSync",
+  "failedRead",
+  "fullDisk",
+  "lostReply",
+  "lateRequest",
+] satisfies CountedKind[];
 
 type Gaps = Pick<Judgement, "verdict" | "account" | "untested"> & Partial<Pick<Judgement, "problems">>;
 
@@ -62,7 +73,11 @@ export function linesOfGaps(
   const entries = untested.filter((it) => it.kind !== "doubt" && !it.isWarning && !isProblem(it)).map(byKind);
   const entriesOf = (...weights: Weight[]): Untested[] =>
     entries.filter((it) => !isCutOff(it) && weights.includes(weightOf(it, isSearch)));
-  const never = wantsEachFault ? (account.never ?? []).map(shownNameOf) : [];
+  const unmade = wantsEachFault ? (account.never ?? []) : [];
+  const lacksPoint = (kind: string): boolean =>
+    faultsOfCalls.includes(kind) && account.points?.every(({ name }) => name.split(" ")[0] !== kind) === true;
+  const never = unmade.filter((kind) => !lacksPoint(kind)).map(shownNameOf);
+  const pointless = unmade.filter(lacksPoint);
   const isAmongNever = (name: string): boolean =>
     kindsTextOf(name)
       .split(" or ")
@@ -75,14 +90,15 @@ export function linesOfGaps(
     ...firstRows("untested", urgent.map(untestedText), reasonsShownMax),
     ...row("untested", namesText([...never.map((name) => ({ kind: "fault", name }) as const), ...named])),
     ...details([
-      ...row("never", never.join(", ")),
+      ...row("untested", never.length > 0 && `no run had ${never.join(", ")}`),
+      ...row("note", pointless.length > 0 && `the test has no point for ${pointless.join(", ")}`),
       ...entriesOf("name", "detail").flatMap((it) => row("untested", untestedText(it))),
     ]),
   ];
   return [
     ...details(lines, verdict === "violated"),
-    ...untested.filter(({ isWarning }) => isWarning).flatMap((it) => row("warning", untestedText(it))),
-    ...firstRows("limit", cutOffs, verdict === "violated" ? 1 : reasonsShownMax),
+    ...untested.filter(({ isWarning }) => isWarning).flatMap((it) => row("untested", untestedText(it))),
+    ...firstRows("untested", cutOffs, verdict === "violated" ? 1 : reasonsShownMax),
   ];
 }
 
@@ -91,7 +107,7 @@ type Weight = "reason" | "name" | "detail";
 
 function weightOf({ kind, name, isRequired, isLasting }: Untested, isSearch: boolean): Weight {
   if (isRequired) return "reason";
-  // The lines `tried` and `short` have the points.
+  // The account has the points.
   if (kind === "point") return "detail";
   if (kind === "check") return isLasting ? "reason" : isSearch ? "name" : "detail";
   if (kind === "fault") return isLasting || isSearch ? "name" : "reason";

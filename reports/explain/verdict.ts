@@ -37,7 +37,7 @@ export const exitCodeOfJudgement = ({ verdict, unknownBy }: Judgement): number =
 
 /** One line for each reason other than a failed run for which a command has not passed. */
 export const linesOfProblems = ({ problems }: Judgement): string[] =>
-  problems.flatMap(({ name, text }) => (name === "doubt" ? [] : row("problem", text)));
+  problems.flatMap(({ name, text }) => (name === "doubt" ? [] : row(name === "unseen" ? "failure" : "untested", text)));
 
 /** A sentence for violated drills of other servers with etcd's API, which a reader may take for Faultline's own member. */
 export function findingOf({
@@ -124,15 +124,16 @@ export function jsonOfRun(
   };
 }
 
-/** The verdict of a run, its origin and its size. */
-export function headlineOf(run: Omit<RunResult, "plan" | "history">, word: string = run.verdict): string {
+/** The origin of a run and its size. */
+export function headlineOf(run: Omit<RunResult, "plan" | "history">): string {
   const { origin = `seed ${run.seed}` } = run;
   const size = ranCommands(run)
     ? ""
     : `${amountText(callCountOf(tallyOfRun(run), run.operations), run.scope === undefined ? "call" : "step")}, `;
   const gap =
-    run.unavailableMs === undefined
-      ? ""
-      : `, longest time without an acknowledged write ${durationText(run.unavailableMs)}`;
-  return `${word.padEnd(8)} ${run.scenario} ${origin}${run.varied && !ranCommands(run) ? ", varied," : ""} on ${run.target}: ${size}${[...countOfDoubts(run), durationText(run.wallMs)].join(", ")}${gap}`;
+    run.unavailableMs === undefined ? "" : `, at most ${durationText(run.unavailableMs)} without an acknowledged write`;
+  return `${run.scenario} ${origin}${run.varied && !ranCommands(run) ? ", varied," : ""} on ${run.target}: ${size}${[...countOfDoubts(run), durationText(run.wallMs)].join(", ")}${gap}`;
 }
+
+/** For one part of a command, such as a run. Only the verdict of the whole command begins a line. */
+export const linesOfPart = (text: string, verdict: string): string[] => row("tried", `${text} → ${verdict}`);

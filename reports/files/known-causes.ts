@@ -118,7 +118,7 @@ export class KnownCauses {
   settleProposals(): string[] {
     const proposals = this.#proposals;
     if (proposals !== undefined && this.#hasProposed) new KnownFailures(proposals, "--out").settle();
-    return [...this.#refused].map((cause) => `refused  ${cause}: ${vagueRemedy}`);
+    return [...this.#refused].flatMap((cause) => row("note", `cannot accept ${cause}: ${vagueRemedy}`));
   }
 
   /** Whether a directory of this name was there at the start. */
@@ -157,11 +157,14 @@ export class KnownCauses {
         const command = recorded.startsWith(it.check) ? acceptOf([it]) : undefined;
         return command === undefined
           ? []
-          : [...row("", `if it means "${it.cause}", accept that again:`), ...row("", command)];
+          : [...row("", `if it means "${it.cause}", accept that again:`), ...row("accept", command)];
       });
       const remedy = successors.length > 0 ? "" : "; if its failure still occurs, accept the new signature";
       return [
-        ...row("record", `${this.#failures.directoryOf(name)} has an earlier format, and matches no failure${remedy}`),
+        ...row(
+          "note",
+          `the record ${this.#failures.directoryOf(name)} has an earlier format, and matches no failure${remedy}`,
+        ),
         ...successors,
       ];
     });

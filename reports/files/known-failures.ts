@@ -12,6 +12,7 @@ import { basename, join } from "node:path";
 import { type AnyPlan, parseAnyPlan } from "../../scenarios/plan/any-plan.ts";
 import { planFileText, serialisePlan } from "../../scenarios/plan/plan-format.ts";
 import { UsageError } from "../host/exit-code.ts";
+import { row } from "../host/labels.ts";
 import { replaceTextFile, requireWritableDirectory, writingTo } from "../host/output.ts";
 import { syncPathTo } from "../host/paths.ts";
 import { readTextFile } from "../host/text-file.ts";
@@ -165,5 +166,6 @@ function requirePlan(file: string, flag: string): AnyPlan {
   return reading.plan;
 }
 
-export const lineOfFailure = ({ directory, isNew }: SettledFailure): string =>
-  `known    ${directory}${isNew ? " (new)" : ""}`;
+/** One line for each failure that the directory has got. */
+export const linesOfNewFailures = (settled: readonly SettledFailure[]): string[] =>
+  settled.flatMap(({ directory, isNew }) => row("wrote", isNew && `${directory} (new)`));

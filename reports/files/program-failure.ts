@@ -17,6 +17,7 @@ import { eventSteps, nearbySteps, untilQuoted } from "../explain/program/event-s
 import { faultSteps } from "../explain/program/fault-steps.ts";
 import { concernSteps, operationSteps } from "../explain/program/operation-steps.ts";
 import { slowCallsText } from "../explain/program/slow-calls.ts";
+import { beside, row, rows } from "../explain/screen.ts";
 import { UsageError } from "../host/exit-code.ts";
 import { masked } from "../host/secrets.ts";
 import { fileNameOf, RunDirectory } from "./run-directory.ts";
@@ -49,15 +50,16 @@ export function explain(
   const test = failure.property === undefined ? given : { ...given, command: `${given.command}  # ${propertyAdvice}` };
   const story = storyOf(failure);
   const lines = [
-    text,
-    "",
-    headingOf(failure),
+    ...rows("failure", [beside(text), headingOf(failure)]),
     ...linesOfSteps(story),
-    "",
-    ...notesOf(failure).map((note) => `note    ${note}`),
-    `tested  ${testedText(testedOf(run))}`,
-    `repeat  ${repeatOf(run, selection, test)}`,
-  ].join("\n");
+    ...notesOf(failure).flatMap((note) => row("note", note)),
+    ...row(
+      "note",
+      run.world === "real" && "the repeat makes the same faults, but timing is real, so the result can differ",
+    ),
+    ...row("run", testedText(testedOf(run))),
+    ...row("repeat", repeatOf(run, selection, test)),
+  ];
   try {
     const key = JSON.stringify([resolve(out), test.command, run.seed, failure.property]);
     const report = writeReport(
@@ -65,11 +67,11 @@ export function explain(
       { selection, out, test, replaced: replaced ?? pagesOfProperties.get(key) },
     );
     if (failure.property !== undefined) pagesOfProperties.set(key, report);
-    return { message: `${lines}\nreport  ${report}`, report };
+    return { message: [...lines, ...row("report", report)].join("\n"), report };
   } catch (error) {
     const reason = messageOf(error instanceof UsageError ? (error.cause ?? error) : error);
     const remedy = "free some space, or choose another directory with --out, or with the option out in a test";
-    return { message: `${lines}\nreport  not written: ${reason}; ${remedy}`, report: undefined };
+    return { message: [...lines, ...row("report", `not written: ${reason}; ${remedy}`)].join("\n"), report: undefined };
   }
 }
 

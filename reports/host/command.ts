@@ -8,6 +8,7 @@ import { valuesInWords } from "../../scenarios/secrets/command-values.ts";
 import { exitCodeOf } from "./exit-code.ts";
 import { asksFullHelp } from "./help.ts";
 import { durationText } from "./html.ts";
+import { printLines } from "./print.ts";
 import { beginSecrets, hideSecretsAmong, targetWithoutSecrets } from "./secrets.ts";
 import { eraseLine } from "./terminal.ts";
 
@@ -112,7 +113,7 @@ export class Progress {
   /** Prints lines to standard error in place of the progress. */
   print(lines: readonly string[]): void {
     this.clear();
-    for (const line of lines) process.stderr.write(`${line}\n`);
+    printLines(process.stderr, lines);
   }
 
   #printNow(): void {

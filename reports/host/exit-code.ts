@@ -36,7 +36,7 @@ export function exitCodeOf(error: unknown): number {
  * Handles an error that follows the verdict of a command, such as a full disk. A violation must still be printed and decide
  * the exit code, so the error is then only printed.
  */
-export function throwUnlessViolated(verdict: string, error: unknown): void {
+function throwUnlessViolated(verdict: string, error: unknown): void {
   if (verdict !== "violated") throw error;
   exitCodeOf(error);
 }

@@ -83,6 +83,9 @@ export const presentMask = (): Mask => presentMasks().whole;
 export const masked = <Value>(value: Value, names: readonly string[] = []): Value =>
   withMask(value, presentMask(), names);
 
+/** Hides each secret, also one that is a plain word, and leaves headers alone. */
+export const maskedValues = (text: string): string => presentMasks().values(text);
+
 /** Removes the secrets from an error that the library throws, and from its causes. A test runner prints them all. */
 export function maskError<Thrown>(error: Thrown): Thrown {
   const seen = new Set<Error>();

@@ -18,7 +18,8 @@ function escapeOf(character: string): string {
 /** Also for files that a user may print. */
 export const withoutControls = (text: string): string => text.replace(controls, escapeOf);
 
-const withEscapes = (text: string): string => withoutControls(text).replace(runnerCommands, escapeOf);
+/** Also disarms the commands to a CI runner. */
+export const withEscapes = (text: string): string => withoutControls(text).replace(runnerCommands, escapeOf);
 
 /** From now on, each text that is written to the stream shows its control characters as escapes. Bytes pass unchanged. */
 export function escapeControls(stream: NodeJS.WritableStream): void {

@@ -22,6 +22,7 @@ import type { Untested } from "../../scenarios/verdict/untested.ts";
 import { UsageError } from "../host/exit-code.ts";
 import { hashOfTexts } from "../host/hash.ts";
 import { isExecutable, isReadable, mayAccess } from "../host/paths.ts";
+import { printNote } from "../host/print.ts";
 import { hideSecrets, secretsNamedIn } from "../host/secrets.ts";
 import { readTextFile } from "../host/text-file.ts";
 import { readEnvFile, variablesOfProject } from "./env-file.ts";
@@ -251,9 +252,7 @@ function servicesIn(path: string, names: readonly string[]): readonly Service[] 
   if (names.includes("Procfile")) {
     const other = composeNameIn(path);
     if (other !== undefined)
-      process.stderr.write(
-        `services they come from the Procfile; to simulate the containers, give --target ${join(path, other)}\n`,
-      );
+      printNote(`the services come from the Procfile; to simulate the containers, give --target ${join(path, other)}`);
     return servicesOfProcfile(join(path, "Procfile"));
   }
   for (const name of names) {

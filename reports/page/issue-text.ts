@@ -34,7 +34,7 @@ export function drillTextOf(summary: ExplainedSummary): string | undefined {
     recordOf([summary])
       .map(({ title, text }) => `- **${title}:** ${lightMarkdownText(text)}`)
       .join("\n"),
-    lightMarkdownText(headlineOf(summary)),
+    lightMarkdownText(`${summary.verdict} ${headlineOf(summary)}`),
     listOf(failed.map(({ name, verdict, detail }) => `${name} is ${verdict}: ${detail}`)),
     ...likelyCausesOf(summary).map(({ text, url }) => `**Likely cause:** ${lightMarkdownText(text)}: ${url}`),
     impacts.length > 0 && codeBlock(impactTable(summary).join("\n")),

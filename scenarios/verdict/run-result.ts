@@ -104,6 +104,8 @@ export interface RunResult<Kind = Plan> {
   readonly shrinking?: {
     readonly parts: number;
     readonly partsBefore: number;
+    /** The command that goes on, if a limit has ended the shrinking. */
+    readonly continuation?: string;
     /** Set if the shrunk run shows the bug with another cause, such as one with fewer faults. */
     readonly cause?: { readonly before: string; readonly after: string };
     /** The traits of the shrunk run's cause, or of its origin there. Absent: those of the run before shrinking. */

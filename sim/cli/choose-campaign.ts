@@ -18,6 +18,7 @@ import type { ShrinkLimits } from "../../reports/campaign/shrinking.ts";
 import type { Search } from "../../reports/campaign/world.ts";
 import { UsageError } from "../../reports/host/exit-code.ts";
 import { hashOfTexts } from "../../reports/host/hash.ts";
+import { printNote } from "../../reports/host/print.ts";
 import { requireRunsInShard, type Shard, shardFileOf, shardOfFlags } from "../../reports/host/shard.ts";
 import { builtInScenario } from "../../reports/load/built-in.ts";
 import { parseFolderTarget } from "../../reports/load/folder-target.ts";
@@ -169,9 +170,7 @@ export async function chooseCampaign(names: readonly string[], asked: CampaignFl
   const folder = guest?.kind === "folder" ? keptFolder(guest.folder) : undefined;
   if (folder?.wallMs !== undefined && followsRealDate(folder)) {
     const date = new Date(folder.wallMs).toISOString().slice(0, 16);
-    process.stderr.write(
-      `date     the runs begin at ${date} in UTC; to repeat this search, set FAULTLINE_DATE=${date}\n`,
-    );
+    printNote(`the runs begin at ${date} in UTC; to repeat this search, set FAULTLINE_DATE=${date}`);
   }
   return {
     flags,

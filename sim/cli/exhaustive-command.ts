@@ -6,13 +6,16 @@
 import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { setImmediate as nextTurn } from "node:timers/promises";
+import { linesOfScreen, row, rows } from "../../reports/explain/screen.ts";
+import { exitCodeOfVerdict } from "../../reports/explain/verdict.ts";
 import { fileNameOf } from "../../reports/files/run-directory.ts";
 import { withAbortSignal } from "../../reports/host/abort-signal.ts";
 import { Progress } from "../../reports/host/command.ts";
 import { faultlineLine } from "../../reports/host/command-line.ts";
 import { afterVerdict, exitCodes, UsageError } from "../../reports/host/exit-code.ts";
-import { countText } from "../../reports/host/html.ts";
+import { amountText, countText } from "../../reports/host/html.ts";
 import { replaceTextFile, requireWritableDirectory } from "../../reports/host/output.ts";
+import { printResult } from "../../reports/host/print.ts";
 import { smallScenarioNamed, smallScenarios } from "../../scenarios/catalog/small/index.ts";
 import type { SmallScenario } from "../../scenarios/catalog/small/small-scenario.ts";
 import { ownMember, type Tested, testedText } from "../../scenarios/history/tested.ts";
@@ -71,11 +74,21 @@ export async function exhaust(names: readonly string[], flags: ExhaustiveFlags):
       const report = await explore(scenario, flags, signal);
       ends.push(report);
       if (flags.json) process.stdout.write(`${JSON.stringify({ ...report, tool: toolVersion })}\n`);
-      process.stderr.write(`${linesOf(report, flags).join("\n")}\n`);
     }
-    if (ends.some(({ verdict }) => verdict === "violated")) return exitCodes.failed;
-    if (signal.aborted) return exitCodes.interrupted;
-    return ends.every(({ end }) => isExpected(end, flags)) ? exitCodes.passed : exitCodes.failed;
+    const failed = ends.filter(({ verdict }) => verdict === "violated");
+    const isComplete = !signal.aborted && ends.every(({ end }) => isExpected(end, flags));
+    const verdict = failed.length > 0 ? "violated" : isComplete ? "holds" : "unknown";
+    const exhausted = ends.filter(({ end }) => end === "exhausted").length;
+    const lines = linesOfScreen({
+      head: row("run", `${testedText(ownMember)}, all interleavings of small scenarios`),
+      failures: failed.map((report) => linesOfFailure(report, flags)),
+      summary: ends.flatMap((report) => linesOfExtent(report, flags)),
+      page: undefined,
+      verdict,
+      figures: `${exhausted} of ${amountText(chosen.length, "scenario")} exhausted${verdict === "holds" && exhausted < chosen.length ? ", and the others up to your limits" : ""}`,
+    });
+    printResult(lines, flags);
+    return verdict === "unknown" && signal.aborted ? exitCodes.interrupted : exitCodeOfVerdict(verdict);
   });
 }
 
@@ -154,18 +167,22 @@ function keep(report: ExhaustiveReport, path: string, scenario: SmallScenario): 
   return path;
 }
 
-function linesOf(report: ExhaustiveReport, flags: ExhaustiveFlags): readonly string[] {
+function linesOfExtent(report: ExhaustiveReport, flags: ExhaustiveFlags): string[] {
   const { scenario, verdict, states, transitions, depth, wallMs, statesPerSecond, collisionChance } = report;
-  const lines = [
-    `${verdict.padEnd(8)} ${scenario}: ${endText(report, flags)}; ${countText(states)} states, ${countText(transitions)} transitions, depth ${depth}, ${(wallMs / 1_000).toFixed(1)} s (${countText(statesPerSecond)} states/s; probability that two states were confused: below ${collisionChance.toExponential(0)})`,
-  ];
-  lines.push(`  tested   ${testedText(report.tested)}`);
-  if (report.rule === null) return lines;
+  return rows(verdict === "unknown" ? "untested" : "tried", [
+    `${scenario}: ${endText(report, flags)}; ${countText(states)} states, ${countText(transitions)} transitions, depth ${depth}, ${(wallMs / 1_000).toFixed(1)} s`,
+    `${countText(statesPerSecond)} states/s; probability that two states were confused: below ${collisionChance.toExponential(0)}`,
+  ]);
+}
+
+function linesOfFailure({ scenario, rule, text, steps, run }: ExhaustiveReport, flags: ExhaustiveFlags): string[] {
   // The other limits only end a search earlier.
   const limit = flags.statesMax === undefined ? [] : ["--states-max", String(flags.statesMax)];
-  lines.push(`  ${report.rule}: ${report.text}`, ...report.steps.map((line) => `  ${line}`));
-  lines.push(`  repeat   ${faultlineLine(["sim", "--exhaustive", scenario, ...limit])}`);
-  return report.run === null ? lines : [...lines, `  run      ${report.run}`];
+  return [
+    ...rows("failure", [`${rule}: ${text}`, ...steps]),
+    ...row("repeat", faultlineLine(["sim", "--exhaustive", scenario, ...limit])),
+    ...row("wrote", run ?? undefined),
+  ];
 }
 
 function endText({ end, waiting }: ExhaustiveReport, flags: ExhaustiveFlags): string {

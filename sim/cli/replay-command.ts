@@ -23,6 +23,7 @@ import { faultlineLine } from "../../reports/host/command-line.ts";
 import { afterVerdict, exitCodes, UsageError } from "../../reports/host/exit-code.ts";
 import { addHelp, type HelpText } from "../../reports/host/help.ts";
 import { isWithin, replaceTextFile } from "../../reports/host/output.ts";
+import { printResult } from "../../reports/host/print.ts";
 import { passes, verdictForCommand } from "../../scenarios/check/expected-violation.ts";
 import { type AnyPlan, isGuestPlan } from "../../scenarios/plan/any-plan.ts";
 import type { RunResult } from "../../scenarios/verdict/run-result.ts";
@@ -43,7 +44,7 @@ import { scopeOf } from "../targets/scope-of-plan.ts";
 import { shrinkLimitsOf } from "./choose-campaign.ts";
 import { type InspectionFlags, inspectionOf, usesInspector } from "./replay-inspection.ts";
 import { awaitDebugger } from "./script-debugger.ts";
-import { explainRun, replayLine, shrinkSDefault, worldLineOf, writeRun } from "./write-run-command.ts";
+import { explainRun, replayLine, shrinkSDefault, writeRun } from "./write-run-command.ts";
 
 /** The content of `--result-file`. */
 export interface ReplayResult {
@@ -152,7 +153,6 @@ async function replay(path: string, flags: Flags): Promise<number> {
   if (isGuestPlan(plan)) warnOfWithoutInvariants(flags);
   const mode = { verify: flags.verify === true, invariants: flags.withoutInvariants !== true };
   const inspect = inspectionOf(plan, flags, mode);
-  process.stderr.write(`${worldLineOf(plan)}\n`);
   if (usesInspector(plan, flags)) awaitDebugger();
   const code = await inspect?.();
   // The breakpoints must stop only one run.
@@ -175,11 +175,11 @@ async function planAt(path: string, { build, target }: Flags): Promise<AnyPlan> 
 async function checkUntil(path: string, plan: AnyPlan, flags: Flags, mode: RunMode): Promise<number> {
   const run = await scopeOf(plan).run(plan, { ...mode, untilMs: flags.untilMs });
   if (verdictForCommand(run) !== "violated") {
-    process.stderr.write("note     no violation so far; a replay without --until-ms gives the verdict\n");
+    printResult(row("note", "no violation so far; a replay without --until-ms gives the verdict"), flags);
     return exitCodes.passed;
   }
   const lines = linesOfRun({ ...run, repeat: repeatOf(path, flags, mode) }, undefined);
-  new Progress().print(shown(lines, flags.verbose));
+  printResult(lines, flags);
   return exitCodes.failed;
 }
 
@@ -199,9 +199,10 @@ async function replayWhole(given: string, smallest: AnyPlan, flags: Flags, mode:
   // A further schedule has another digest by design, and `--verify` changes that of Faultline's core.
   const isComparable = flags.target === undefined && isOwnSchedule && (isGuestPlan(plan) || !flags.verify);
   const difference = isComparable ? noteOnDigest(path, result) : undefined;
-  const notes = [agreement?.detail, noteOnDrill(path, plan), difference, noteOnShrunk(path, result)].flatMap((note) =>
-    row("note", note),
-  );
+  const notes = [
+    ...row("checked", agreement?.detail),
+    ...[noteOnDrill(path, plan), difference, noteOnShrunk(path, result)].flatMap((note) => row("note", note)),
+  ];
   // Only the new directory has the plan of a further schedule, which --trace and --debug need.
   const kept = isOwnSchedule ? result : { ...result, repeat: repeatOf(directory, flags, mode) };
   const summary =
@@ -209,12 +210,13 @@ async function replayWhole(given: string, smallest: AnyPlan, flags: Flags, mode:
       ? undefined
       : await afterVerdict(verdict, () => keepRun(directory, kept, { flags, mode, progress }));
   const place = summary && directory;
-  progress.print(shown(linesOfRun({ ...result, ...summary }, place, { notes }), flags.verbose));
+  progress.clear();
   if (flags.json) process.stdout.write(`${JSON.stringify(jsonOfRun(result, place))}\n`);
   if (flags.resultFile !== undefined) {
     const replayed: ReplayResult = { run: { ...summaryOf(result), history: result.history }, directory: place };
     replaceTextFile(flags.resultFile, JSON.stringify(replayed));
   }
+  printResult(linesOfRun({ ...result, ...summary }, place, { notes }), flags);
   return exitCodeOfVerdict(verdict);
 }
 

@@ -8,7 +8,9 @@ import { withAbortSignal } from "../../reports/host/abort-signal.ts";
 import { Progress } from "../../reports/host/command.ts";
 import { exitCodes, UsageError } from "../../reports/host/exit-code.ts";
 import { secondsText } from "../../reports/host/html.ts";
+import { row } from "../../reports/host/labels.ts";
 import { requireWritableDirectory } from "../../reports/host/output.ts";
+import { printLines } from "../../reports/host/print.ts";
 import type { DirectoryNode } from "../../scenarios/disk/file-tree.ts";
 import { type AnyPlan, isGuestPlan } from "../../scenarios/plan/any-plan.ts";
 import { storeIn } from "../../scenarios/plan/plan.ts";
@@ -74,7 +76,7 @@ export function inspectionOf(
   };
   return async () => {
     const code = printTrace(await scope.trace(plan, { ...mode, untilMs, stacksOf, debug, onDisks, eventsMax }));
-    if (files !== undefined) process.stderr.write(`files    written to ${files}\n`);
+    if (files !== undefined) printLines(process.stderr, row("wrote", `the files of the nodes to ${files}`));
     if (flags.attach) await untilInterrupted();
     return code;
   };

@@ -11,13 +11,16 @@ import { trialStages, type WarnedTrial } from "../../reports/campaign/trial.ts";
 import type { RunSink, Stage } from "../../reports/campaign/world.ts";
 import type { JudgedCampaign } from "../../reports/explain/campaign/campaign.ts";
 import { rarestFirst } from "../../reports/explain/campaign/coverage.ts";
+import { row } from "../../reports/explain/screen.ts";
 import { KnownCauses } from "../../reports/files/known-causes.ts";
 import { type KnownFailures, openKnownFailures } from "../../reports/files/known-failures.ts";
 import { withAbortSignal } from "../../reports/host/abort-signal.ts";
 import { faultlineLine } from "../../reports/host/command-line.ts";
 import { countText } from "../../reports/host/html.ts";
+import { printNote } from "../../reports/host/print.ts";
 import { type CutRun, marginSOf, TimeLimit, timeLimitOf } from "../../reports/host/time-limit.ts";
 import { runCompleteCheck } from "../../scenarios/check/verdict.ts";
+import { ownMember, testedText } from "../../scenarios/history/tested.ts";
 import { type AnyPlan, isGuestPlan } from "../../scenarios/plan/any-plan.ts";
 import { storeIn, traitsOfTarget } from "../../scenarios/plan/plan.ts";
 import type { ScopeName } from "../../scenarios/plan/step-plan.ts";
@@ -39,7 +42,7 @@ import { type Campaign, type ChosenSearch, sufficientRunsOf } from "./choose-cam
 import { keepCutBatch } from "./cut-runs.ts";
 import { tryTarget } from "./simulated-trial.ts";
 import { SimulatedWorld } from "./simulated-world.ts";
-import { replayLine, worldLine } from "./write-run-command.ts";
+import { replayLine } from "./write-run-command.ts";
 
 /** What a command adds to the search of a folder that it has generated. */
 export interface FolderHooks {
@@ -95,14 +98,13 @@ class Simulation {
     const { search, guest, firstSeed, seeds, shrinking, shard, flags } = this.#campaign;
     const { excuse, accepted, out, verbose, json = false, searchS, shrinkS } = flags;
     const causes = openKnownFailures({ excuse, accepted });
-    const length =
-      search === undefined
-        ? ""
-        : `, a search of ${budgetText(search.budget) || (search.isExhaustive ? "all points" : "the default length")}`;
-    const margin = searchS
-      ? `, then up to ${marginSOf({ searchS, shrinkS })} s to finish runs and shrink failures`
-      : "";
-    process.stderr.write(`${worldLine(guest)}, from seed ${firstSeed}${length}${margin}\n`);
+    const length = search && (budgetText(search.budget) || (search.isExhaustive ? "all points" : undefined));
+    const subject = {
+      name: `${guest === undefined ? testedText(ownMember) : subjectOf(guest).name}, simulated`,
+      seeds: `${length === undefined ? "" : `a search of ${length} `}from seed ${firstSeed}`,
+    };
+    if (searchS)
+      printNote(`${subject.seeds}, then up to ${marginSOf({ searchS, shrinkS })} s to finish runs and shrink failures`);
     const world = this.#world;
     const { slowRuns } = this.#pool;
     // A pipeline can ask for hours of seeds before a short search. All of them must run, so the time begins after them.
@@ -128,16 +130,15 @@ class Simulation {
       ];
       return await runCampaign({
         shard: shard && shardOf(shard, this.#campaign.guest),
-        ...{ stages, shrinking, out, json, causes, known: this.#known, text: "stderr", signal: this.#signal },
+        ...{ stages, subject, shrinking, out, json, causes, known: this.#known, signal: this.#signal },
         verbose,
         coverage: () => ({ ...this.#counter.coverage, ...(this.#points && { tried: this.#points.tried }) }),
         namedScenarios: { names: this.#campaign.namedScenarios },
         neededRuns: neededRunsOf(this.#campaign),
-        longerSearch: () =>
-          faultlineLine(
-            ["sim", ...withSearchLimit(argv, sufficientLimitOf(guest))],
-            guest && subjectOf(guest).selection,
-          ),
+        longerSearch: () => {
+          const words = withSearchLimit(argv, sufficientLimitOf(this.#campaign));
+          return words && faultlineLine(["sim", ...words], guest && subjectOf(guest).selection);
+        },
         activity: slowRuns.activity,
         view: ({ campaign }) => [
           ...this.#linesOfPoints(),
@@ -274,7 +275,7 @@ class Simulation {
   #linesOfPoints(): string[] {
     const { flags, guest } = this.#campaign;
     if (!arePointsRecorded && guest === undefined)
-      return ["points   not recorded, because the bundles are outdated; run: npm run build"];
+      return row("note", "no coverage was recorded, because the bundles are outdated; run: npm run build");
     const listed = flags.points ? rarestFirst(this.#counter.coverage) : [];
     return listed.map(({ name, meaning, runs }) => `${countText(runs).padStart(9)} runs  ${name}: ${meaning}`);
   }
@@ -293,11 +294,14 @@ const hasLooped = ({ plan, checks }: RunResult<AnyPlan | undefined>): boolean =>
   isGuestPlan(plan) && storeIn(plan)?.isCore === true && checks.some(({ name }) => name === runCompleteCheck);
 const tellEnd = (reason: string): void => void process.stderr.write(`the search ends early, because ${reason}\n`);
 
-/** A folder needs all its points. */
-function sufficientLimitOf(guest: GuestTarget | undefined): string[] {
+/** A folder needs all its points. If the usual limit has not sufficed, the user's own is doubled. */
+function sufficientLimitOf({ guest, flags: { searchS = 0, searchRuns = 0 } }: Campaign): string[] {
+  const beyond = (given: number, usual: number): string => String(given < usual ? usual : 2 * given);
   // Most runs on the core are of small scopes, so their number says little.
-  if (guest === undefined) return ["--search-s", "600"];
-  return traitsOfTarget(guest).hasPoints ? ["--exhaustive"] : ["--search-runs", String(sufficientRunsOf(guest))];
+  if (guest === undefined) return ["--search-s", beyond(searchS, 600)];
+  return traitsOfTarget(guest).hasPoints
+    ? ["--exhaustive"]
+    : ["--search-runs", beyond(searchRuns, sufficientRunsOf(guest))];
 }
 
 /** A search of only small scopes has no sufficient length, and a folder needs only its points. */

@@ -10,7 +10,8 @@ import { budgetOf } from "../../reports/campaign/budget.ts";
 import { linesOfFound } from "../../reports/campaign/ending.ts";
 import { flag, simulatedTargets, targetFlag, targetsHelp } from "../../reports/campaign/flags.ts";
 import { linesOfRun, otherMachineText } from "../../reports/explain/run-text.ts";
-import { shown } from "../../reports/explain/screen.ts";
+import { row, shown } from "../../reports/explain/screen.ts";
+import { exitCodeOfVerdict } from "../../reports/explain/verdict.ts";
 import { readPlanFile } from "../../reports/files/plan-file.ts";
 import { rewriteReport } from "../../reports/files/rewrite-report.ts";
 import {
@@ -25,8 +26,9 @@ import { newCommand, Progress, runVerb } from "../../reports/host/command.ts";
 import { exitCodes, UsageError } from "../../reports/host/exit-code.ts";
 import { addHelp, type HelpText } from "../../reports/host/help.ts";
 import { replaceTextFile, requireOutputFile } from "../../reports/host/output.ts";
+import { printResult } from "../../reports/host/print.ts";
 import { simulatorScript } from "../../reports/page/scripts.ts";
-import { firstRuleOf } from "../../scenarios/check/verdict.ts";
+import { firstRuleOf, verdictForCommand } from "../../scenarios/check/verdict.ts";
 import { type AnyPlan, isGuestPlan } from "../../scenarios/plan/any-plan.ts";
 import { planFileText } from "../../scenarios/plan/plan-format.ts";
 import { toolVersion } from "../../scenarios/version.ts";
@@ -36,7 +38,7 @@ import { showingCauseOf } from "../search/shrink-failure.ts";
 import { warnOfWithoutInvariants, withPresentBuilds } from "../targets/guest-targets.ts";
 import { changeOfArchitecture } from "../targets/other-system.ts";
 import { scopeOf } from "../targets/scope-of-plan.ts";
-import { defaultShrinking, replayLine, shrinkRunsNote, shrunkRunOf, worldLineOf } from "./write-run-command.ts";
+import { defaultShrinking, replayLine, shrinkRunsNote, shrunkRunOf } from "./write-run-command.ts";
 
 interface Flags {
   readonly target?: string;
@@ -58,7 +60,7 @@ const help: HelpText = {
 export function run(argv: readonly string[]): Promise<number> {
   const program = newCommand("faultline shrink")
     .description(
-      "Looks for the smallest plan that still fails in the same way, and writes it to shrunk.json next to the given plan. In the directory of a run that still repeats exactly, it continues from shrunk.json. An old shrunk.json is kept as shrunk-before.json. Ctrl-C keeps the smallest plan so far.",
+      "Looks for the smallest plan that still fails in the same way, and writes it to shrunk.json next to the given plan. In the directory of a run that still repeats exactly, it continues from shrunk.json. An old shrunk.json is kept as shrunk-before.json. Ctrl-C keeps the smallest plan so far. Exits with 1, because that plan still fails.",
     )
     .argument("<path>", "the directory of a failed run, or a plan file")
     .optionsGroup("Limits:")
@@ -101,7 +103,6 @@ async function shrink(path: string, flags: Flags): Promise<number> {
   if (empty !== undefined) throw new UsageError(`${empty} 0 shrinks nothing: give more, or use faultline replay`);
   const plan = await planAt(path, flags);
   if (isGuestPlan(plan)) warnOfWithoutInvariants(flags);
-  process.stderr.write(`${worldLineOf(plan)}\n`);
   const mode = { verify: false, invariants: flags.withoutInvariants !== true };
   const progress = new Progress();
   progress.show("running the plan");
@@ -135,7 +136,7 @@ async function shrink(path: string, flags: Flags): Promise<number> {
     progress,
   };
   const { shrunk, tries, isInterrupted } = await withAbortSignal(async (signal) => ({
-    ...(await shrunkRunOf(failed, file, { ...how, signal }, from)),
+    ...(await shrunkRunOf(failed, { file, continuesAt: isRepeated ? path : file }, { ...how, signal }, from)),
     isInterrupted: signal.aborted,
   }));
   if (isInterrupted && sizeBefore !== undefined && sizeBefore <= sizeOf(shrunk.plan)) {
@@ -156,17 +157,17 @@ async function shrink(path: string, flags: Flags): Promise<number> {
       `${JSON.stringify({ scenario, seed, failure, tries, partsBefore, partsAfter, plan: file, tool: toolVersion })}\n`,
     );
   }
-  // The first line has the sizes. The steps still need them, because only those of a shrunk run have all its faults.
-  const { shrinking: _sizes, ...told } = explainedSummaryOf(shrunk);
-  const lines = [
-    `${counted(partsBefore, "part")} before, ${partsAfter} after ${counted(tries, "try", "tries")}; still ${failure}`,
-    ...(isInterrupted ? ["interrupted; this is the smallest plan so far"] : []),
-    `plan     ${file}`,
-    ...(isDirectory && !isRepeated
-      ? [`the page in ${path} stays, because it shows another run; the replay of this plan writes its own`]
-      : []),
-    ...shown(linesOfRun(told, isRepeated ? path : undefined), flags.verbose),
+  const notes = [
+    ...row("note", isInterrupted && "interrupted; this is the smallest plan so far"),
+    ...row(
+      "note",
+      isDirectory &&
+        !isRepeated &&
+        `the page in ${path} stays, because it shows another run; the replay of this plan writes its own`,
+    ),
+    ...row("wrote", `${file} after ${counted(tries, "try", "tries")}; still ${failure}`),
   ];
-  process.stderr.write(`${lines.join("\n")}\n`);
-  return isInterrupted ? exitCodes.interrupted : exitCodes.passed;
+  const told = { ...explainedSummaryOf(shrunk), repeat: replayLine(path, mode, flags.target) };
+  printResult(linesOfRun(told, isRepeated ? path : undefined, { notes }), flags);
+  return exitCodeOfVerdict(verdictForCommand(told));
 }

@@ -137,5 +137,5 @@ function costLine(guest: GuestTarget, { wallMs, operations }: RunResult): string
   const calls = sampledSeeds.flatMap((seed) => planOf(searched, seed).clients.flatMap((client) => client.calls));
   const usual = Number((calls.length / sampledSeeds.length).toPrecision(1));
   const ofTrial = `the baseline run took ${durationText(wallMs)} for ${amountText(operations, "call")}`;
-  return `cost     ${ofTrial}; a run of the search has about ${amountText(usual, "call")}, and its faults add time`;
+  return `${ofTrial}; a run of the search has about ${amountText(usual, "call")}, and its faults add time`;
 }

@@ -10,7 +10,7 @@ import { rewriteReport } from "../../reports/files/rewrite-report.ts";
 import { readShrunk, summaryOf } from "../../reports/files/run-directory.ts";
 import { moveFailureAside, runNameOf } from "../../reports/files/run-path.ts";
 import type { Progress } from "../../reports/host/command.ts";
-import { faultlineLine, flagsOfMode } from "../../reports/host/command-line.ts";
+import { printNote } from "../../reports/host/print.ts";
 import { simulatorScript } from "../../reports/page/scripts.ts";
 import { type AnyPlan, isGuestPlan } from "../../scenarios/plan/any-plan.ts";
 import { isTrial } from "../../scenarios/targets/store/trial/trial.ts";
@@ -20,7 +20,7 @@ import type { FailureExchange } from "../search/failure-exchange.ts";
 import { Pool } from "../search/pool.ts";
 import { drillLineOf, tryAsDrill } from "../search/try-as-drill.ts";
 import { scopeOf } from "../targets/scope-of-plan.ts";
-import { explainRun, replayLine, writeRun } from "./write-run-command.ts";
+import { explainRun, replayLine, shrinkLine, writeRun } from "./write-run-command.ts";
 
 interface WorldOptions {
   readonly out: string;
@@ -121,7 +121,7 @@ export class SimulatedWorld implements World {
     const { mode, drills = 0 } = this.#options;
     if (work === "drill") return drills > 0 ? drillLineOf(directory) : undefined;
     if (work === "explanation") return replayLine(directory, mode);
-    return faultlineLine(["shrink", directory, ...flagsOfMode({ ...mode, verify: false })]);
+    return shrinkLine(directory, mode);
   }
 
   async confirm(shrunk: ListedRun, progress: Progress): Promise<ListedRun> {
@@ -138,7 +138,7 @@ export class SimulatedWorld implements World {
     const { out, mode } = this.#options;
     const directory = join(out, runNameOf(run));
     const aside = moveFailureAside(directory, run);
-    if (aside !== undefined) process.stderr.write(`moved    the earlier failed run to ${aside}\n`);
+    if (aside !== undefined) printNote(`moved the earlier failed run to ${aside}`);
     return { directory, run: needsFile(run) ? { ...run, repeat: replayLine(directory, mode) } : run };
   }
 }

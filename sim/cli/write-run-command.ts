@@ -22,7 +22,6 @@ import { defaultMode, type RunMode } from "../scopes/scope.ts";
 import { ownScopeOf } from "../scopes/scopes.ts";
 import { type FailureShrinking, showingCauseOf, shrinkFailure } from "../search/shrink-failure.ts";
 import { scopeOf } from "../targets/scope-of-plan.ts";
-import { subjectOf } from "../targets/subject-of.ts";
 import type { GuestTarget } from "../world/target.ts";
 
 /** The time for shrinking one cause. `faultline shrink` can continue from there. */
@@ -47,11 +46,9 @@ export function defaultShrinking(guest: GuestTarget | PlannedTarget | undefined,
 export const replayLine = (path: string, mode: RunMode, target?: string): string =>
   faultlineLine(["replay", path, ...(target === undefined ? [] : ["--target", target]), ...flagsOfMode(mode)]);
 
-/** The first line of a command. @param guest undefined: Faultline's core */
-export const worldLine = (guest: GuestTarget | undefined): string =>
-  `world    simulated, ${guest === undefined ? "faultline" : subjectOf(guest).name}`;
-
-export const worldLineOf = (plan: AnyPlan): string => worldLine(isGuestPlan(plan) ? plan.target : undefined);
+/** The command that shrinks the plan at this path. */
+export const shrinkLine = (path: string, mode: RunMode): string =>
+  faultlineLine(["shrink", path, ...flagsOfMode({ ...mode, verify: false })]);
 
 /** How a failed run is shrunk before it is explained. */
 export interface Shrinking extends Pick<FailureShrinking, "pool" | "signal"> {
@@ -95,7 +92,7 @@ export async function explainRun(path: string, run: RunResult<AnyPlan>, how: Shr
   )
     return writeRun(path, run);
   if (run.verdict === "violated" && !isEmpty(how.budget) && how.signal?.aborted !== true) {
-    const { shrunk } = await shrunkRunOf(run, join(path, "shrunk.json"), how);
+    const { shrunk } = await shrunkRunOf(run, { file: join(path, "shrunk.json"), continuesAt: path }, how);
     return writeRun(path, await withMessages(run, how), shrunk);
   }
   const again = await explanationRunOf(run.plan, how);
@@ -118,12 +115,13 @@ async function withMessages(run: RunResult<AnyPlan>, how: Shrinking): Promise<Ru
 /**
  * Returns the run of the smallest plan found that fails for the same cause, and the number of runs that this took.
  *
- * @param file where the caller will store that plan
+ * @param place.file where the caller will store that plan
+ * @param place.continuesAt the path from which `faultline shrink` continues
  * @param from the run of a plan that an earlier shrinking has left
  */
 export async function shrunkRunOf(
   failed: RunResult<AnyPlan>,
-  file: string,
+  { file, continuesAt }: { readonly file: string; readonly continuesAt: string },
   how: Shrinking,
   from?: RunResult<AnyPlan>,
 ): Promise<{ readonly shrunk: RunResult<AnyPlan>; readonly tries: number }> {
@@ -133,6 +131,7 @@ export async function shrunkRunOf(
   const {
     plan,
     tries,
+    isCut,
     run = from,
   } = await shrinkFailure(from ?? failed, {
     mode,
@@ -145,7 +144,12 @@ export async function shrunkRunOf(
       ),
   });
   const evidence = shrunkEvidenceOf({ found: showingCauseOf(failed, failed), shrunk: run });
-  const shrinking = { parts: scope.sizeOf(plan), partsBefore, ...evidence };
+  const shrinking = {
+    parts: scope.sizeOf(plan),
+    partsBefore,
+    ...evidence,
+    ...(isCut && { continuation: shrinkLine(continuesAt, mode) }),
+  };
   const explained = repeated(run ?? failed, await explanationRunOf(plan, how), how);
   progress.clear();
   return {

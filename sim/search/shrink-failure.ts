@@ -32,6 +32,8 @@ interface Shrunk<Kind> {
   readonly tries: number;
   /** The run of that plan. Undefined if no attempt has failed. */
   readonly run: RunResult<Kind> | undefined;
+  /** The limit or an abort has left attempts untried. */
+  readonly isCut: boolean;
 }
 
 /** Returns the smallest plan found that violates the same check by the same rule. */
@@ -51,6 +53,7 @@ export async function shrinkFailure(
       : unlessInterrupted(() => scope.run(plan, { ...mode, untilMs, isAttempt: true }));
   let tries = 0;
   let effort = 0;
+  let isCut = false;
   const first = showingCauseOf(failed, failed) ?? failed;
   let lastFailed: RunResult<AnyPlan> | undefined;
   // A smaller plan may harm another write than the first one did. That write then identifies the bug too.
@@ -66,6 +69,7 @@ export async function shrinkFailure(
       onProgress?.(smallest.plan);
       const untilMs = mayEndEarly ? attempt.untilMs : undefined;
       const result = mayGoOn(tries, effort) ? await run(attempt.plan, untilMs) : undefined;
+      isCut = result === undefined;
       if (result === undefined) break;
       tries += 1;
       if (isGuestPlan(attempt.plan)) effort += effortOf(result);
@@ -76,7 +80,7 @@ export async function shrinkFailure(
       lastFailed = shown;
       whole = untilMs === undefined ? { run: shown, since: [] } : { ...whole, since: [...whole.since, attempt.plan] };
     }
-    return { shrunk: { plan: smallest.plan, tries, run: lastFailed }, whole };
+    return { shrunk: { plan: smallest.plan, tries, run: lastFailed, isCut }, whole };
   }
 
   const { shrunk, whole } = await shrinkFrom(failed.plan, true);
@@ -88,7 +92,7 @@ export async function shrinkFailure(
     if (result === undefined) return shrunk;
     const shown = showing(result);
     if (shown === undefined) continue;
-    if (plan === whole.since.at(-1)) return { plan, tries, run: shown };
+    if (plan === whole.since.at(-1)) return { plan, tries, run: shown, isCut };
     confirmed = shown;
     break;
   }

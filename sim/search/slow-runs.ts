@@ -10,6 +10,7 @@ import { assert } from "../../core/index.ts";
 import { fileNameOf, RunDirectory } from "../../reports/files/run-directory.ts";
 import { printOverProgress } from "../../reports/host/command.ts";
 import { secondsText } from "../../reports/host/html.ts";
+import { row } from "../../reports/host/labels.ts";
 import type { TraceEvent } from "../../scenarios/history/trace.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
 import type { RunPosition, RunProgress } from "../world/run-log.ts";
@@ -114,7 +115,10 @@ export class SlowRuns {
     return [...byName].map(([name, { plan, lines, position }]) => {
       const path = join(out, fileNameOf(`${name}-interrupted`));
       RunDirectory.create(path, plan).writeLogs(lines.flat());
-      return `logs     ${path} has the plan of an interrupted run, and its logs up to ${secondsText(position.atMs)}`;
+      return row(
+        "wrote",
+        `${path}, with the plan of an interrupted run, and its logs up to ${secondsText(position.atMs)}`,
+      ).join();
     });
   }
 }

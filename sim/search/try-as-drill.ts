@@ -16,6 +16,7 @@ import type { Progress } from "../../reports/host/command.ts";
 import { faultlineLine } from "../../reports/host/command-line.ts";
 import { UsageError } from "../../reports/host/exit-code.ts";
 import { replaceTextFile } from "../../reports/host/output.ts";
+import { withoutColour } from "../../reports/host/print.ts";
 import { knownSecrets } from "../../reports/host/secrets.ts";
 import { type AnyPlan, isGuestPlan } from "../../scenarios/plan/any-plan.ts";
 import { needsSimulator } from "../../scenarios/plan/faults/interrupt-faults.ts";
@@ -166,7 +167,13 @@ export async function runDrill(
   signal.throwIfAborted();
   const child = spawn(process.execPath, [commandFile, "drill", ...flags, ...releases], {
     // The summary of a CI job must not show a drill that holds as its result.
-    env: { ...process.env, ...knownSecrets().variables, FAULTLINE_ETCD: first, GITHUB_STEP_SUMMARY: undefined },
+    env: {
+      ...process.env,
+      ...knownSecrets().variables,
+      FAULTLINE_ETCD: first,
+      GITHUB_STEP_SUMMARY: undefined,
+      ...withoutColour,
+    },
     stdio: ["ignore", "pipe", "pipe"],
     // Ctrl-C must reach the drill only once, because it skips its cleaning up at a second signal.
     detached: true,
@@ -186,5 +193,6 @@ export async function runDrill(
   if (child.signalCode !== null) return { problem: `it was ended by ${child.signalCode}` };
   const lines = errors.trimEnd().split("\n");
   // An error may go on with the lines of a log or of the compiler.
-  return { problem: lines.findLast((line) => line.startsWith("faultline: ")) ?? lines.at(-1) ?? "" };
+  const error = lines.findLast((line) => line.startsWith("faultline: ")) ?? lines.at(-1) ?? "";
+  return { problem: error.replace(/^faultline: /, "") };
 }

@@ -8,6 +8,7 @@ import { unreachable } from "../../core/index.ts";
 import { namesFolder } from "../../reports/campaign/flags.ts";
 import { ownBuildFiles } from "../../reports/host/bundles.ts";
 import { UsageError } from "../../reports/host/exit-code.ts";
+import { printNote } from "../../reports/host/print.ts";
 import { presentTargetOf } from "../../reports/load/compile-store.ts";
 import { parseFolderTarget } from "../../reports/load/folder-target.ts";
 import { type FindCertificates, readTestFolder } from "../../reports/load/test-folder.ts";
@@ -82,24 +83,18 @@ async function folderTargetOf(target: string, kind?: GuestKind): Promise<GuestTa
   const folder = withDateOfEnvironment(read);
   const clients = clientsOf(folder).filter((name) => name !== testMachine);
   if (clients.length > 0)
-    process.stderr.write(
-      `clients  the commands run in ${clients.join(", ")}, where faults hit only their connections\n`,
-    );
+    printNote(`the commands run in ${clients.join(", ")}, where faults hit only their connections`);
   const servers = victimsOf(folder).filter((name) => [...placesOf(folder).values()].some((it) => it.service === name));
   if (servers.length > 0 && !folder.isSuite)
-    process.stderr.write(
-      `clients  commands run in ${servers.join(", ")}, where faults end them too; keep their records in /notes\n`,
-    );
+    printNote(`commands run in ${servers.join(", ")}, where faults end them too; keep their records in /notes`);
   const { wallMs, reason } = startOf(folder, Date.now());
   if (wallMs !== undefined && reason !== undefined) {
     const day = new Date(wallMs).toISOString().slice(0, 10);
-    process.stderr.write(`date     new plans begin on ${day}, ${reason}; the setting date chooses another day\n`);
+    printNote(`new plans begin on ${day}, ${reason}; the setting date chooses another day`);
   }
   const fileOrder = folder.project && fileOrderAround(folder.path);
   if (folder.project !== undefined && fileOrder === undefined)
-    process.stderr.write(
-      "warning  the project has too many files to compare their times, so make rebuilds nothing; build before the test\n",
-    );
+    printNote("the project has too many files to compare their times, so make rebuilds nothing; build before the test");
   return targetOfFolder({ ...folder, wallMs, fileOrder, buildFiles: ownBuildFiles() });
 }
 
@@ -128,8 +123,7 @@ export async function withPresentBuilds(
   const present = await withPresentPrograms(plan, target);
   if (!isGuestPlan(present) || present.target.kind !== "folder") return present;
   const dated = afterNewerFiles(present, keptFolder(present.target.folder), used);
-  if (dated !== present)
-    process.stderr.write("date     your files are newer than the plan, so its run begins after them\n");
+  if (dated !== present) printNote("your files are newer than the plan, so its run begins after them");
   return dated;
 }
 

@@ -37,16 +37,30 @@ try {
 
 /** The first run has begun when the command has printed its world, and has a guest as its child. */
 async function costOfStart(): Promise<number> {
-  const words = [join(build, "dist/faultline.js"), "sim", "--target", target, "--search-runs", "1", "--jobs", "1"];
+  const words = [
+    join(build, "dist/faultline.js"),
+    "sim",
+    "--target",
+    target,
+    "--search-runs",
+    "1",
+    "--search-s",
+    "600",
+    "--jobs",
+    "1",
+  ];
   const command = spawn(process.execPath, words, { cwd });
   const [{ pid }, ended] = [command, once(command, "close")];
   assert(pid !== undefined);
   let output = "";
   for (const stream of [command.stdout, command.stderr]) stream.on("data", (text) => (output += text));
   const hasChild = (thread: string) => readFileSync(`/proc/${pid}/task/${thread}/children`).length > 0;
-  await waitUntil(() => /^world/m.test(output) && readdirSync(`/proc/${pid}/task`).some(hasChild), "the first run");
+  await waitUntil(
+    () => /^note +a search/m.test(output) && readdirSync(`/proc/${pid}/task`).some(hasChild),
+    "the first run",
+  );
   const costS = cpuMs({ pid }) / 1_000;
   await ended;
-  assert.match(output, /1 run, 0 failed/);
+  assert.match(output, /^holds +1 run,/m);
   return costS;
 }

@@ -65,7 +65,7 @@ function shrunkAfterS(firstSeed: number): number {
     [program, ...search, "--target", "./paxos/messages.ts"],
     options,
   );
-  assert.match(stdout + stderr, /shrunk +from/);
+  assert.match(stdout + stderr, /shrunk from/);
   return cpuS() - beforeS;
 }
 

@@ -93,7 +93,7 @@ function outcomeOf(name: string, use: string): string {
   const text = stdout + stderr;
   if (status === 0 && values.real) return ways.real;
   if (status !== 0 || !/^holds /m.test(text)) return text.trim();
-  return /^tested .*\(native,/m.test(text) ? ways.native : ways.inProcess;
+  return /, so it runs natively/.test(text) ? ways.native : ways.inProcess;
 }
 
 function realWordsOf(base: string): string[] {

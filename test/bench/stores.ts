@@ -35,10 +35,20 @@ const { values, positionals } = parseArgs({
 /** Stops a search that must fail when it has broken its check. The seconds include the start and the run without faults. */
 async function measure([target, violates]: (typeof rows)[number]): Promise<void> {
   const expected = violates === undefined ? "holds" : "violated";
-  const failure = new RegExp(`^ *\\d+ s +violated .*; ${violates ?? ""}`);
+  const failure = new RegExp(`^cause +${violates ?? ""}`);
   const out = join(root, "reports/out/stores", target.replace(/\W/g, "-"));
   rmSync(out, { recursive: true, force: true });
-  const flags = ["--search-s", `${searchS[expected]}`, "--shrink-s", "0", "--jobs", "1", "--seed", values.seed];
+  const flags = [
+    "--search-s",
+    `${searchS[expected]}`,
+    "--shrink-s",
+    "0",
+    "--jobs",
+    "1",
+    "--seed",
+    values.seed,
+    "--verbose",
+  ];
   const words = [join(root, "dist/faultline.js"), "drill", "--target", target, ...flags, "--out", out];
   const beganMs = performance.now();
   let foundMs: number | undefined;

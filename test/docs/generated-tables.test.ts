@@ -36,7 +36,7 @@ test("the table of labels also has those that a source pads by itself", () => {
   const padded = sourceFiles(["scenarios", "sim", "chaos", "reports"])
     .flatMap(({ text }) => text.match(/(?<=[`"])(?=[a-z ]{9}[$a-z])[a-z]{3,7} {2,}(?=[$a-z])/g) ?? [])
     .flatMap((start) => (start.length === 9 ? start.trim() : []));
-  expect(padded).toContain("date");
+  expect(padded).toContain("note");
   expect(padded.filter((label) => !Object.hasOwn(labelMeanings, label))).toEqual([]);
 });
 

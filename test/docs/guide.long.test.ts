@@ -22,11 +22,11 @@ test("the guide leads from a finding to its repair", { timeout: 900_000 }, async
     spawnSync(process.execPath, [builtProgram, ...words.split(" ")], { cwd, encoding: "utf8" });
 
   const found = faultline(first);
-  expect([found.status, found.stderr]).toEqual([
+  expect([found.status, found.stdout]).toEqual([
     1,
     expect.stringMatching(/cause +(?:durable: lost-write|linearizable: stale-read) after a power loss/),
   ]);
-  expect(found.stderr).toMatch(/the rename of .* undone, because \/data was not synced/);
+  expect(found.stdout).toMatch(/the rename of .* undone, because \/data was not synced/);
 
   await expectToWork([
     { text: `cd ${cwd}`, output: [] },
@@ -38,6 +38,6 @@ test("the guide leads from a finding to its repair", { timeout: 900_000 }, async
     .replace(/^( +)os\.rename.*\n/m, "$&$1sync_directory()\n")
     .replace(/^HTTPServer/m, "sync_directory()\n$&");
   writeFileSync(join(cwd, "server.py"), repaired);
-  const replay = /faultline (replay \S+shrunk\.json)/.exec(found.stderr)?.[1] ?? expect.unreachable(found.stderr);
+  const replay = /faultline (replay \S+shrunk\.json)/.exec(found.stdout)?.[1] ?? expect.unreachable(found.stdout);
   for (const { status, stderr } of [faultline(replay), faultline(second)]) expect(status, stderr).toBe(0);
 });

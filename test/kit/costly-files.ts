@@ -41,6 +41,7 @@ export const costlyFiles: readonly string[] = [
   "test/planted/true-reports.test.ts",
   "test/reports/files/damaged-run.test.ts",
   "test/reports/cli/flags.real.test.ts",
+  "test/reports/cli/results.real.test.ts",
   "test/reports/host/output-streams.real.test.ts",
   "test/reports/campaign/time-limit.real.test.ts",
   "test/scenarios/search/generate-plan.test.ts",

@@ -1,7 +1,8 @@
 /*
  * Captures the output of a command that runs in the test's own process.
  */
-import { vi } from "vitest";
+import { expect, vi } from "vitest";
+import type { VerdictWord } from "../../scenarios/check/verdict.ts";
 
 export interface Printed {
   stdout: string;
@@ -29,4 +30,12 @@ export async function printedBy(command: () => Promise<number>): Promise<Readonl
   } finally {
     vi.restoreAllMocks();
   }
+}
+
+/** Expects that only the last line has a verdict, that it is this one, and that the exit code agrees with it. */
+export function expectVerdict(verdict: VerdictWord, text: string, code: number | null): void {
+  const last = text.trimEnd().split("\n").at(-1);
+  expect(text.match(/^ *(?:holds|violated|unknown)\b.*/gm), text).toEqual([last]);
+  expect(last?.split(" ")[0], text).toBe(verdict);
+  expect({ holds: [0], violated: [1], unknown: [1, 2, 3, 130] }[verdict], text).toContain(code);
 }

@@ -14,6 +14,6 @@ test.for<[string, RegExp]>([
 ])("the plan %s shows its bug", { timeout: buildMsMax }, async ([name, finding], { skip }) => {
   skip(whyNoGo() !== undefined, whyNoGo());
   const plan = join(import.meta.dirname, `${name}.json`);
-  const { code, stderr } = await printedBy(() => run(["replay", plan, "--verbose", "--out", temporaryFolder()]));
-  expect([code, stderr]).toEqual([1, expect.stringMatching(finding)]);
+  const { code, stdout } = await printedBy(() => run(["replay", plan, "--verbose", "--out", temporaryFolder()]));
+  expect([code, stdout]).toEqual([1, expect.stringMatching(finding)]);
 });

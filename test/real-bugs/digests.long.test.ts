@@ -49,8 +49,8 @@ describe.skipIf(noGo !== undefined)(`on etcd ${release}${noGo === undefined ? ""
     const readme = readFileSync(join(root, "README.md"), "utf8");
     const [, plan, steps] = /`npx faultline replay (\S+)`.*?^```text\n(.+?)^```/ms.exec(readme) ?? [];
     assert(plan !== undefined && steps !== undefined, "the README shows no replay");
-    const { stderr } = await printedBy(() => run(["replay", join(root, plan), "--out", temporaryFolder()]));
-    expect(stderr).toContain(steps);
+    const { stdout } = await printedBy(() => run(["replay", join(root, plan), "--out", temporaryFolder()]));
+    expect(stdout).toContain(steps);
   });
 });
 

@@ -60,7 +60,7 @@ const noGo = whyNoGo();
 describe.skipIf(noGo)(`a search of the example${noGo ? ` (${noGo})` : ""}`, { timeout: buildMsMax }, () => {
   test("the first runs, which find each mistake, hold without one and give their checks evidence", async () => {
     const { code, stdout, stderr } = await search(join(raftKvFolder, "kv.ts"), 5);
-    expect([code, stderr]).toEqual([0, expect.stringMatching(/^met +2 assertions.*^holds +5 runs/ms)]);
+    expect([code, stderr]).toEqual([0, expect.stringMatching(/^checked +2 assertions.*^holds +5 runs/ms)]);
     // A run that tested too little has a line before that of the command.
     const lastLine = stdout.slice(stdout.trimEnd().lastIndexOf("\n") + 1);
     const untested: readonly Untested[] = JSON.parse(lastLine).command.untested;
@@ -103,8 +103,8 @@ describe.skipIf(noGo)(`a search of the example${noGo ? ` (${noGo})` : ""}`, { ti
   ])("the kept plan raft-kv-%s shows its bug of the library", async ([name, finding]) => {
     const plan = join(import.meta.dirname, `raft-kv-${name}.json`);
     const flags = ["--target", join(raftKvFolder, "kv.ts"), "--out", temporaryFolder()];
-    const { code, stderr } = await printedBy(() => run(["replay", plan, ...flags]));
-    expect([code, stderr]).toEqual([1, expect.stringMatching(finding)]);
+    const { code, stdout } = await printedBy(() => run(["replay", plan, ...flags]));
+    expect([code, stdout]).toEqual([1, expect.stringMatching(finding)]);
   });
 
   test.for<[Mistake, RegExp]>([

@@ -21,7 +21,7 @@ function search(name: string, release: string, ...more: readonly string[]) {
 const limit = { timeout: 600_000 };
 
 test.each([
-  ["undici", "6.19.2", "6.21.0", /violated linearizable/],
+  ["undici", "6.19.2", "6.21.0", /violates linearizable/],
   ["sharedb", "1.0.0-beta.29", "1.0.0", /the acknowledged call \d+ is still missing/],
 ])("the search finds the bug of %s %s, and %s holds", limit, (name, broken, repaired, failure) => {
   expect(search(name, broken, "--no-keep-going")).toMatchObject({ status: 1, output: expect.stringMatching(failure) });
@@ -30,7 +30,7 @@ test.each([
 
 // Both releases have a further bug, which some runs find. Node exits with 13 if a module awaits a promise that never settles.
 test("node-redis 4.6.10 gives up after a broken handshake, and 4.6.11 does not", limit, () => {
-  const givesUp = /violated progress|exit code 13/;
+  const givesUp = /violates progress|exit code 13/;
   expect(search("redis", "4.6.10", "--keep-going").output).toMatch(givesUp);
   const { output } = search("redis", "4.6.11", "--keep-going");
   expect(output).toMatch(/^(?:holds|violated) +12 runs/m);

@@ -76,8 +76,8 @@ describe.skipIf(noGo !== undefined)(`the kept plans${noGo === undefined ? "" : `
   }, async () => {
     const out = temporaryFolder();
     const flags = ["--seed", "1", "--target", "etcd@3.5.2", "--shrink-s", "1", "--out", out];
-    const { stderr } = await printedBy(() => run(["sim", "watch-edges", ...flags]));
-    expect(stderr).toMatch(/^ {2}drill +real processes/m);
+    const { stdout } = await printedBy(() => run(["sim", "watch-edges", ...flags]));
+    expect(stdout).toMatch(/^note +real processes/m);
     expect(readFileSync(join(out, "watch-edges-1-etcd-3.5.2", "report.html"), "utf8")).toContain("<b>As a drill</b>");
   });
 });

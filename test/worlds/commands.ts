@@ -71,6 +71,7 @@ export async function withCommands<Result>(
         builtProgram,
         "run",
         ...subject.options,
+        "--verbose",
         "--wait-s",
         "200",
         "--shrink-s",
@@ -85,7 +86,7 @@ export async function withCommands<Result>(
         search: (length) => (length === "short" ? run("--seeds", "2") : run("--seeds", "1000", "--keep-going")),
         hasShards: false,
         excused: run("--seeds", "1", "--ignore", "endless-retry"),
-        afterFirstRun: /^(?:holds|unknown|violated) /m,
+        afterFirstRun: /^tried .* → (?:holds|unknown|violated)$/m,
       });
     }
   }
@@ -124,7 +125,10 @@ function commandsOfStore(subject: StoreSubject, folder: string): Commands {
   const outage = "kill" in except ? "" : `, at(1500).${stop}("n1"), at(2800).restart("n1")`;
   const faults = `at(500).pause("n1"), at(800).resume("n1")${outage}`;
   const from = writeScenario(folder, `cluster: { voters: 1 }, faults: [${faults}], durationMs: 5000`);
-  return commandsOf([builtProgram, "drill", "--target", "./store.ts", ...from], /^(?:holds|unknown|violated) /m);
+  return commandsOf(
+    [builtProgram, "drill", "--target", "./store.ts", ...from],
+    /^tried .* → (?:holds|unknown|violated)$/m,
+  );
 }
 
 function commandsOfSim(start: readonly string[], folder: string, fields = ""): Commands {

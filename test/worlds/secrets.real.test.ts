@@ -185,7 +185,7 @@ describe("etcd's API", () => {
       spawnSync(process.execPath, [builtProgram, "etcdctl", `--endpoints=${client}`, ...words]).status;
     await waitUntil(() => ctl("user", "add", `root:${secret}`) === 0, "the member serves");
     const url = `${client}`.replace("//", `//root:${secret}@`);
-    expect(faultline(["drill", "--from", "faults.ts", "--target", url]).printed).toContain("real processes, 127.0.0.1");
+    expect(faultline(["drill", "--from", "faults.ts", "--target", url]).printed).toContain("drilling 127.0.0.1");
     expect([ctl("user", "grant-role", "root", "root"), ctl("auth", "enable")]).toEqual([0, 0]);
     const { printed } = faultline(["drill", "--target", "nodes:nodes.json", "--", "echo", `login:${secret}`]);
     expect(printed).toContain("login:***");

@@ -132,7 +132,7 @@ export async function chooseCampaign(request: Request): Promise<DrillCampaign> {
   return {
     requireFaults: isUnnamed ? undefined : (options) => void stagesOf(options),
     orderOf: async ({ signal }) => ({
-      ...{ out, causes, json, verbose: flags.verbose, text: json ? "stderr" : "stdout", signal },
+      ...{ out, causes, json, verbose: flags.verbose, signal },
       namedScenarios: plan === undefined ? { names: named } : namedByPlan(plan, flags.plan),
       lendsTerminal: target.procedure !== undefined,
       shrinking: { cause: { ms: Infinity, runs: Infinity }, totalMs: shrinkS * 1_000 },
@@ -223,11 +223,12 @@ function chooseSearch(choice: Choice, ms: number): StagesOf {
     const extent = { budget: { ms, runs: Infinity }, keepsGoing: flags.keepGoing ?? true };
     return {
       stages: [searchedDrills({ extent, nextPlan, load, jobs, repeatOf }, options)],
-      json: false,
+      viewsJson: true,
       neededRuns: planner?.plans,
       longerSearch(runMs) {
         const limit = ["--search-s", String(sufficientSeconds(runMs, planner?.plans))];
-        return faultlineLine(["drill", ...withSearchLimit(choice.argv, limit)], choice.target.selection?.environment);
+        const words = withSearchLimit(choice.argv, limit);
+        return words && faultlineLine(["drill", ...words], choice.target.selection?.environment);
       },
       view(result) {
         const summary = { ...summaryOfSearch(result, { target: options.target.name, jobs, load }), tool: toolVersion };

@@ -27,7 +27,9 @@ import { readPlanFile } from "../../../reports/files/plan-file.ts";
 import { newCommand, repeated, runVerb } from "../../../reports/host/command.ts";
 import { exitCodes, UsageError } from "../../../reports/host/exit-code.ts";
 import { addHelp, type HelpText } from "../../../reports/host/help.ts";
+import { row } from "../../../reports/host/labels.ts";
 import { replaceTextFile, requireWritableDirectory } from "../../../reports/host/output.ts";
+import { printLines } from "../../../reports/host/print.ts";
 import { TimeLimit } from "../../../reports/host/time-limit.ts";
 import { compileNode } from "../../../reports/load/compile-node.ts";
 import { compileStore, storePathOf } from "../../../reports/load/compile-store.ts";
@@ -323,14 +325,14 @@ async function runDrills(
         signal,
       });
       process.stdout.write(`${given.commandLines?.(plans).join("\n")}\n`);
-      process.stdout.write(`checked  ${await given.preflight?.(plans, signal)}; nothing was changed\n`);
+      printLines(process.stdout, row("checked", `${await given.preflight?.(plans, signal)}; nothing was changed`));
       return exitCodes.passed;
     }
     const logFile = join(flags.out, "server-probe.log");
     if (flags.probe !== true || (given.examine ?? given.trial) !== undefined)
       requireWritableDirectory("--out", flags.out);
     const firstSeed = flags.plan === undefined && flags.probe !== true ? `, from seed ${flags.seed}` : "";
-    process.stderr.write(`world    real processes, ${given.selection?.target ?? given.name}${firstSeed}\n`);
+    process.stderr.write(`drilling ${given.selection?.target ?? given.name} on real processes${firstSeed}\n`);
     if (given.examine !== undefined) replaceTextFile(logFile, "");
     const {
       target = given,

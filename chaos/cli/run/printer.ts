@@ -1,6 +1,6 @@
 /*
- * Prints the runs of `faultline run`, writes their reports, and gives the exit code. Standard output has the runs that
- * count. With --json it has nothing else, so the last of them carries the result of the whole command.
+ * Prints the runs of `faultline run`, writes their reports, and gives the exit code. With --json, standard output has only
+ * the runs that count, so the last of them carries the result of the whole command.
  */
 
 import { dirname } from "node:path";
@@ -10,8 +10,9 @@ import { type JudgedCampaign, judgeCampaign } from "../../../reports/explain/cam
 import type { ListedRun } from "../../../reports/explain/campaign/causes.ts";
 import { explanationOf, shortened } from "../../../reports/explain/explanation.ts";
 import { linesOfTests, summedTests, testCountsText } from "../../../reports/explain/program/test-results.ts";
-import { row, shown } from "../../../reports/explain/screen.ts";
-import { exitCodeOfJudgement, headlineOf, jsonOfRun, linesOfProblems } from "../../../reports/explain/verdict.ts";
+import { linesOfTested } from "../../../reports/explain/run-text.ts";
+import { details, type Line, row } from "../../../reports/explain/screen.ts";
+import { exitCodeOfJudgement, headlineOf, jsonOfRun, linesOfPart } from "../../../reports/explain/verdict.ts";
 import { writeCampaign } from "../../../reports/files/campaign.ts";
 import {
   explain,
@@ -24,7 +25,7 @@ import {
 import { summaryOf } from "../../../reports/files/run-directory.ts";
 import { Progress } from "../../../reports/host/command.ts";
 import { amountText } from "../../../reports/host/html.ts";
-import { testedOf, testedText } from "../../../scenarios/history/tested.ts";
+import { printResult } from "../../../reports/host/print.ts";
 import type { FinishedRun } from "../../../scenarios/targets/client/campaign.ts";
 import { type AimedRunName, originOf } from "../../../scenarios/targets/client/program-checks.ts";
 import type { ProgramFailure } from "../../../scenarios/targets/client/program-failure.ts";
@@ -54,7 +55,8 @@ export class RunPrinter {
   readonly #warned = new Set<string | undefined>();
   readonly #json: JsonOutput;
   readonly #omitsVerdict: boolean;
-  #hasNamedTarget = false;
+  /** Follows the tested program in the first line, until that is printed. */
+  #origin: string | undefined;
   #found: ReturnType<typeof explain> | undefined;
   readonly #progress = new Progress();
   #activity = "running";
@@ -70,17 +72,15 @@ export class RunPrinter {
   /** Also removes the logs of its members. */
   readonly printRun = ({ run, aimed, selection, counts, warnings }: FinishedRun): void => {
     const { out, reportAll, json } = this.#flags;
-    if (!this.#hasNamedTarget) this.#note(`tested   ${testedText(testedOf(run))}`);
-    this.#hasNamedTarget = true;
     const report = reportAll ? writeReport(run, { selection, out, test: this.#test }) : undefined;
     const texts = warnings.map(({ text }) => text);
     if (counts || !json) this.#print(run, { aimed, report, warnings: texts });
     if (counts) this.#count(run, selection, report);
-    if (report !== undefined && !json) this.#say(`  report ${report}`);
+    if (!json) this.#say(row("report", report));
     for (const warning of warnings) {
       const cause = causeOf(warning.run);
-      if (this.#warned.has(cause)) this.#note(`warning: ${warning.text.replace(/\n.*/s, "")}`);
-      else this.#note(`\nwarning: ${explain(warning, out, this.#test).message}\n`);
+      if (this.#warned.has(cause)) this.#say(row("excused", warning.text.replace(/\n.*/s, "")));
+      else this.#say(["", explain(warning, out, this.#test).message.replace(/^failure/, "excused"), ""]);
       this.#warned.add(cause);
     }
     discardLogs(run);
@@ -93,31 +93,33 @@ export class RunPrinter {
     discardLogs(run);
     this.#print(run, { aimed, report, warnings: [] });
     this.#count(run, selection, report);
-    if (message !== undefined) this.#note(`\nfailure  ${message}\n`);
+    if (message !== undefined) this.#say(["", message, ""]);
   };
 
-  printWorld(world: string, firstSeed: number | undefined): void {
-    this.#note(`world    ${world}, ${this.#flags.target}${firstSeed === undefined ? "" : `, from seed ${firstSeed}`}`);
+  setFirstSeed(seed: number | undefined): void {
+    this.#origin = seed === undefined ? "" : `from seed ${seed}`;
   }
 
-  readonly printFault = (line: string): void => this.#note(line);
+  readonly printFault = (line: string): void => this.#note([line]);
 
   /** The calls and watches that the explanation of a failure will mark. */
   readonly marksOf = marksOf;
 
-  readonly printNote = (text: string): void => this.#note(`note     ${text}`);
+  readonly printNote = (text: string): void => this.#note(row("note", text));
 
   /** Prints the first failure and writes its page at once. The report at the end replaces that page. */
   printFound(failure: ProgramFailure): void {
     if (this.#found !== undefined) return;
     this.#found = explain(failure, this.#flags.out, this.#test);
     const { report } = this.#found;
-    this.#note(`found    ${explanationOf(failure.run)?.name ?? "a failure"}: ${report ?? shortened(failure.text)}`);
+    this.#note(
+      row("found", `${explanationOf(failure.run)?.name ?? "a failure"}: ${report ?? shortened(failure.text)}`),
+    );
   }
 
   printShrinking(): void {
     this.#activity = "trying fewer faults";
-    this.#note(`trying fewer faults for at most ${this.#flags.shrinkS} s`);
+    this.#note([`trying fewer faults for at most ${this.#flags.shrinkS} s`]);
   }
 
   /** @returns the exit code */
@@ -130,8 +132,8 @@ export class RunPrinter {
     const last = this.#counted.at(-1);
     const runs = last && report ? this.#counted.with(-1, { ...last, directory: dirname(report) }) : this.#counted;
     this.campaign = { ...campaign, runs };
-    if (message !== undefined) this.#note(`\nfailure  ${message}\n`);
-    for (const line of linesOfTests(summedTests(this.#counted.map(({ summary }) => summary)))) this.#say(line);
+    if (message !== undefined) this.#say(["", message, ""]);
+    this.#say(linesOfTests(summedTests(this.#counted.map(({ summary }) => summary))));
     // The report of a failure has the whole list already.
     const needsPage = failure === undefined && this.#counted.length > 0 && (reportAll || judgement.verdict !== "holds");
     const page = needsPage ? writeCampaign(reportPathOf(out, this.#test, "all"), campaign) : undefined;
@@ -139,20 +141,16 @@ export class RunPrinter {
       failure === undefined && judgement.untested.some(({ kind, isRequired }) => kind === "situation" && isRequired);
     const advice = failure === undefined && this.#warned.size === 0 ? (remarks?.advice ?? []) : [];
     const notes = [
-      ...row("reached", reached.join(", ")),
+      ...row("tried", reached.length > 0 && `situations: ${reached.join(", ")}`),
       ...row(
-        "problem",
+        "advice",
         lacksSituation && "the verdict needs each situation that applies; leave one out with --ignore NAME",
       ),
-      ...[...(remarks?.warnings ?? []), this.#warningsText()].flatMap((text) => row("warning", text)),
-      ...advice.flatMap((text) => row("note", text)),
+      ...row("excused", this.#warningsText()),
+      ...(remarks?.warnings ?? []).flatMap((text) => row("note", `warning: ${text}`)),
+      ...advice.flatMap((text) => row("advice", text)),
     ];
-    const hasVerdict = !this.#omitsVerdict;
-    const ending =
-      hasVerdict && !json
-        ? linesOfProgramEnding(this.campaign, { notes, page })
-        : [...notes, ...(hasVerdict ? linesOfProblems(judgement) : [])];
-    for (const line of shown(ending, this.#flags.verbose)) this.#say(line);
+    this.#say(this.#omitsVerdict ? notes : linesOfProgramEnding(this.campaign, { notes, page }));
     this.#progress.clear();
     if (json) this.#json.conclude("command", judgement, page);
     return exitCodeOfJudgement(judgement);
@@ -173,8 +171,7 @@ export class RunPrinter {
     );
     discardLogs(run);
     this.#print(run, { aimed, report, warnings: [] });
-    const caveat = "\n\nThe repeat command makes the same faults. Timing is real, so the result can differ.";
-    return { message: `${message}${run.world === "real" ? caveat : ""}`, report };
+    return { message, report };
   }
 
   #warningsText(): string {
@@ -187,7 +184,9 @@ export class RunPrinter {
     this.#counted.push({ summary, directory: report && dirname(report) });
   }
 
-  #print(run: RunResult, { aimed, report, warnings }: Line): void {
+  #print(run: RunResult, { aimed, report, warnings }: PrintedRun): void {
+    if (this.#origin !== undefined) this.#say(linesOfTested([run], this.#origin));
+    this.#origin = undefined;
     const named = { ...run, ...originOf(aimed), scenario: this.#test.name };
     if (this.#flags.json) {
       const more = { ...(aimed && { situation: aimed }), ...(warnings.length > 0 && { warnings }) };
@@ -197,22 +196,18 @@ export class RunPrinter {
       return;
     }
     const faults = totalOf(accountOfRun(run).account.faults);
-    this.#say(
-      `${headlineOf(named, run.verdict)}, ${faults} ${faults === 1 ? "fault" : "faults"}${testCountsText(run.tests)}`,
-    );
+    const text = `${headlineOf(named)}, ${amountText(faults, "fault")}${testCountsText(run.tests)}`;
+    this.#say(details(linesOfPart(text, run.verdict), run.verdict === "holds" && report === undefined));
   }
 
-  #say(line: string): void {
-    this.#write(this.#flags.json ? process.stderr : process.stdout, line);
-  }
-
-  #note(text: string): void {
-    this.#write(process.stderr, text);
-  }
-
-  #write(stream: NodeJS.WriteStream, text: string): void {
+  #say(lines: readonly Line[]): void {
     this.#progress.clear();
-    stream.write(`${text}\n`);
+    printResult(lines, this.#flags);
+    this.#showProgress();
+  }
+
+  #note(lines: readonly string[]): void {
+    this.#progress.print(lines);
     this.#showProgress();
   }
 
@@ -221,7 +216,7 @@ export class RunPrinter {
   }
 }
 
-interface Line {
+interface PrintedRun {
   readonly aimed: AimedRunName | undefined;
   readonly report: string | undefined;
   readonly warnings: readonly string[];

@@ -7,6 +7,7 @@ import { shellWord } from "../../../core/text.ts";
 import { Progress } from "../../../reports/host/command.ts";
 import { faultlineLine } from "../../../reports/host/command-line.ts";
 import { UsageError } from "../../../reports/host/exit-code.ts";
+import { printNote } from "../../../reports/host/print.ts";
 import { type BuiltPackage, buildPackage, type RealTimeAdvice } from "../../../sim/go/compile/build-package.ts";
 import { sortTestArguments } from "../../../sim/go/compile/go/test-flags.ts";
 import {
@@ -56,8 +57,7 @@ export async function prepareGo(
   if (main.isTest && args.includes("-json") && !args.includes("-args"))
     throw new UsageError("-json of go test is not taken; give --json before --, whose runs have the field tests");
   const tests = meantTestsOf(main, args);
-  if (tests !== undefined)
-    process.stderr.write(`note     ${main.written} is a program, and gets these arguments; ${tests} runs its tests\n`);
+  if (tests !== undefined) printNote(`${main.written} is a program, and gets these arguments; ${tests} runs its tests`);
   const helpers = helperLinesOf(job.helpers).flatMap(([flag, line]) => {
     const helper = goPackageOf(wordsOf(line)?.[0] ?? "");
     const problem = helper === undefined ? whyNoShell(flag) : undefined;

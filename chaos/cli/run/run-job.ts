@@ -66,8 +66,8 @@ export function run(argv: readonly string[]): Promise<number> {
     if (patterns.length === 0) return (await runJob(words, line)).code;
     const { runPackages } = await import("./run-packages.ts");
     const args = words.slice(patterns.length);
-    const runOne = (written: string, isOnlyPackage: boolean): Promise<Ended> =>
-      runJob([written, ...args], { ...line, name: packageNameOf(written), omitsVerdict: isOnlyPackage });
+    const runOne = (written: string): Promise<Ended> =>
+      runJob([written, ...args], { ...line, name: packageNameOf(written), omitsVerdict: true });
     return runPackages({ patterns, args, flags: line.flags, json, runOne });
   }).finally(() => json.flush());
 }
@@ -131,7 +131,7 @@ async function runJob(written: readonly string[], line: CommandLine): Promise<En
     const signal = AbortSignal.any([interruption.signal, uncaught.signal]);
     const settings = settingsOfFlags(flags, options, signal);
     const runWith = (runner: TrialRunner, jobs: number | undefined, builds?: readonly Build[]): Promise<number> => {
-      printer.printWorld(main === undefined ? "real processes" : "virtual time", settings.seeds[0]);
+      printer.setFirstSeed(settings.seeds[0]);
       if (hidesWrites(settings))
         printer.printNote("the history lacks the writes of API v2, so only replicas and progress are checked");
       const onSharing = (what: string): void =>

@@ -7,11 +7,12 @@ import { linesOfProgramEnding } from "../../../reports/campaign/ending.ts";
 import type { JsonOutput } from "../../../reports/campaign/json-output.ts";
 import { type JudgedCampaign, judgeCampaign } from "../../../reports/explain/campaign/campaign.ts";
 import type { ListedRun } from "../../../reports/explain/campaign/causes.ts";
-import { shown } from "../../../reports/explain/screen.ts";
-import { exitCodeOfJudgement } from "../../../reports/explain/verdict.ts";
+import { row } from "../../../reports/explain/screen.ts";
+import { exitCodeOfJudgement, linesOfPart } from "../../../reports/explain/verdict.ts";
 import { writeCampaign } from "../../../reports/files/campaign.ts";
 import { afterVerdict, exitCodeOf, exitCodes, UsageError } from "../../../reports/host/exit-code.ts";
 import { requireWritableDirectory } from "../../../reports/host/output.ts";
+import { printResult } from "../../../reports/host/print.ts";
 import { NoCallError } from "../../../scenarios/targets/client/misuse.ts";
 import type { Untested } from "../../../scenarios/verdict/untested.ts";
 import { BuildError } from "../../../sim/go/compile/go/build-error.ts";
@@ -33,7 +34,7 @@ interface PackagesJob {
   readonly flags: RunFlags;
   readonly json: JsonOutput;
   /** @throws UsageError, with a `NoCallError` as its cause if the tests do not use the store */
-  readonly runOne: (written: string, isOnlyPackage: boolean) => Promise<Ended>;
+  readonly runOne: (written: string) => Promise<Ended>;
 }
 
 interface PackageResult {
@@ -47,7 +48,6 @@ interface PackageResult {
 /** @returns the exit code */
 export async function runPackages(job: PackagesJob): Promise<number> {
   const { patterns, flags } = job;
-  const say = (line: string): void => void (flags.json ? process.stderr : process.stdout).write(`${line}\n`);
   requireWritableDirectory("--out", flags.out);
   const packages = await packagesOf(job);
   if (packages === undefined) return exitCodes.interrupted;
@@ -56,8 +56,8 @@ export async function runPackages(job: PackagesJob): Promise<number> {
   const verdictSoFar = (): string =>
     results.values().some(({ word }) => word === "violated") ? "violated" : "unknown";
   for (const { written } of tested) {
-    say(`package  ${written}`);
-    const runOne = (): Promise<Ended> => job.runOne(written, tested.length === 1);
+    printResult(row("run", `the package ${written}`), flags);
+    const runOne = (): Promise<Ended> => job.runOne(written);
     const result = await afterVerdict(verdictSoFar(), () => resultOf(written, runOne));
     if (result === undefined) break;
     results.set(written, result);
@@ -73,15 +73,18 @@ export async function runPackages(job: PackagesJob): Promise<number> {
     ],
     wasInterrupted: all.some(({ wasInterrupted }) => wasInterrupted),
   });
-  say("");
-  for (const written of withoutTests) say(`no tests ${written}`);
-  for (const [written, { word, untested }] of results)
-    say(`${word.padEnd(8)} ${written}${word === noCall ? `: ${untested[0]?.reason}` : ""}`);
+  const parts = [
+    ...withoutTests.flatMap((written) => linesOfPart(written, "no tests")),
+    ...[...results].flatMap(([written, { word, untested }]) =>
+      linesOfPart(written, word === noCall ? `${word}: ${untested[0]?.reason}` : word),
+    ),
+  ];
+  printResult(["", ...parts], flags);
   const page = await afterVerdict(verdictSoFar(), () => writeCampaign(flags.out, campaign));
   if (flags.json) job.json.conclude("packages", campaign.judgement, page);
-  for (const line of shown(linesOfProgramEnding(campaign, { page }), flags.verbose)) say(line);
   if (all.length > 0 && all.every(({ word }) => word === noCall))
     throw new UsageError(`no test of ${patterns.join(" ")} has called the store; tests find it in $ETCD_ENDPOINTS`);
+  printResult(linesOfProgramEnding(campaign, { page }), flags);
   if (verdictSoFar() === "violated") return exitCodes.failed;
   return Math.max(exitCodeOfJudgement(campaign.judgement), ...all.map(({ code }) => code));
 }

@@ -6,7 +6,7 @@
 import { join, resolve } from "node:path";
 import { shellWord } from "../../../core/text.ts";
 import { linesOfRun } from "../../../reports/explain/run-text.ts";
-import { shown } from "../../../reports/explain/screen.ts";
+import { rows, shown } from "../../../reports/explain/screen.ts";
 import { exitCodeOfVerdict, jsonOfRun } from "../../../reports/explain/verdict.ts";
 import { fileNameOf, RunDirectory } from "../../../reports/files/run-directory.ts";
 import { pathBesideFailures } from "../../../reports/files/run-path.ts";
@@ -14,7 +14,7 @@ import { faultlineLine } from "../../../reports/host/command-line.ts";
 import { exitCodes, UsageError } from "../../../reports/host/exit-code.ts";
 import { loadPlan } from "../../../scenarios/catalog/runbooks/load.ts";
 import { type Runbook, stepSDefault, typedCommand } from "../../../scenarios/catalog/runbooks/runbook.ts";
-import type { CheckResult } from "../../../scenarios/check/verdict.ts";
+import { type CheckResult, verdictForCommand } from "../../../scenarios/check/verdict.ts";
 import type { Tested } from "../../../scenarios/history/tested.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 import type { RunResult } from "../../../scenarios/verdict/run-result.ts";
@@ -112,19 +112,28 @@ async function serve(open: OpenRun): Promise<number> {
     const mismatch = await run.proceed();
     if (mismatch !== undefined)
       terminal.print("stderr", [...mismatchLines(mismatch), ...run.crashes.map(({ text }) => text), ""]);
-    const { verdict } = writeReport(open, await run.check(mismatch));
-    if (signal.aborted) return exitCodes.interrupted;
-    if (mismatch === undefined || job.keepMinutes === 0) return exitCodeOfVerdict(verdict);
-    terminal.print("stderr", [
-      "",
-      `The cluster stays as it is for ${job.keepMinutes} minutes, without load.`,
-      `  inspect   source ${shellWord(run.writeProfile())}`,
-      `  continue  ${faultlineLine(["runbook", "--continue", run.directory])}    # --skip passes over this step`,
-      `  clean up  ${faultlineLine(["runbook", "--stop", run.directory])}`,
-    ]);
+    const result = writeReport(open, await run.check(mismatch));
+    const verdict = verdictForCommand(result);
+    const stays = mismatch !== undefined && job.keepMinutes > 0 && !signal.aborted;
+    const { path } = open.report;
+    if (job.json) terminal.print("stdout", [JSON.stringify(jsonOfRun(result, path))]);
+    terminal.print(
+      job.json ? "stderr" : "stdout",
+      shown(linesOfRun(result, path, { notes: stays ? linesOfStay(open) : [] })),
+    );
+    if (signal.aborted && verdict === "unknown") return exitCodes.interrupted;
+    if (!stays) return exitCodeOfVerdict(verdict);
     terminal.exit(exitCodes.failed);
   }
 }
+
+const linesOfStay = ({ job, run }: OpenRun): string[] =>
+  rows("advice", [
+    `The cluster stays as it is for ${job.keepMinutes} minutes, without load.`,
+    `to inspect it: source ${shellWord(run.writeProfile())}`,
+    `to continue:   ${faultlineLine(["runbook", "--continue", run.directory])}    # --skip passes over this step`,
+    `to clean up:   ${faultlineLine(["runbook", "--stop", run.directory])}`,
+  ]);
 
 function mismatchLines({ step, answer }: Mismatch): string[] {
   const indented = (text: string): string[] => (text === "" ? [] : text.split("\n").map((line) => `    ${line}`));
@@ -148,7 +157,7 @@ const argumentsOf = ({ runbook, seed, selection, tls, etcdctl, stepMs }: Job): s
 ];
 
 function writeReport(
-  { job, run: { history }, plan, tested, report, terminal }: OpenRun,
+  { job, run: { history }, plan, tested, report }: OpenRun,
   checks: readonly CheckResult[],
 ): RunResult {
   const { seed, target } = job;
@@ -162,9 +171,5 @@ function writeReport(
   };
   report.writeHistory(history);
   report.writeVerdict(result);
-  terminal.print(
-    "stdout",
-    job.json ? [JSON.stringify(jsonOfRun(result, report.path))] : shown(linesOfRun(result, report.path)),
-  );
   return result;
 }

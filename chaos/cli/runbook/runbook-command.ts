@@ -132,7 +132,7 @@ async function act(
   // The background process finds the programs in the cache.
   const target = selection === program ? targetOf(program) : await compiledTargetOf(selection, compileEtcd);
   if (flags.background !== true) {
-    process.stderr.write(`world    real processes, ${selection}, seed ${settings.seed}\n`);
+    process.stderr.write(`running the steps on real processes of ${selection}, with seed ${settings.seed}\n`);
     return follow(() => startBackground(["--seed", String(settings.seed), ...argv]), "continue");
   }
   const job = { runbook, tls, target, selection, ...settings };

@@ -2,9 +2,11 @@
  * The one ssh connection to a node. It logs in for its first script, and again for the first one after a loss. Heartbeats
  * use it too, so none reaches a node at which a repair cannot log in.
  */
+
 import { type ChildProcessWithoutNullStreams, spawn, spawnSync } from "node:child_process";
 import { Socket } from "node:net";
 import { setTimeout as pause } from "node:timers/promises";
+import { printNote } from "../../../reports/host/print.ts";
 import {
   followRequest,
   greeting,
@@ -213,8 +215,8 @@ export class Connection {
   }
 
   #logInThroughMaster(): void {
-    process.stderr.write(
-      `note     ${this.#route.login} refuses a new login, so Faultline uses your ControlMaster; keep it open, because no repair can log in without it\n`,
+    printNote(
+      `${this.#route.login} refuses a new login, so Faultline uses your ControlMaster; keep it open, because no repair can log in without it`,
     );
     for (const pipe of this.#child?.stdio ?? []) pipe?.destroy();
     this.#route = { ...this.#route, usesMaster: true };

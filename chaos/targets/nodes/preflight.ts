@@ -2,6 +2,7 @@
  * Finds the mistakes in a nodes file and on its nodes before the first fault. It only reads.
  */
 
+import { printNote } from "../../../reports/host/print.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 import { ClusterError } from "../../cluster/cluster-error.ts";
 import { programNamed } from "../../cluster/programs.ts";
@@ -18,8 +19,8 @@ import { preflightScript } from "./preset/preset.ts";
 /** @returns what it has checked @throws ClusterError with a line for each node */
 export async function checkNodes(file: NodesFile, plans: readonly Plan[]): Promise<string[]> {
   const needed = neededDamagesOf(plans);
-  const warnings = plans.length === 0 ? [] : commandWarningsOf(file).map((text) => `warning  ${text}\n`);
-  process.stderr.write(warnings.join(""));
+  const warnings = plans.length === 0 ? [] : commandWarningsOf(file);
+  for (const warning of warnings) printNote(warning);
   const remote = file.nodes.filter(({ ssh }) => ssh !== undefined);
   if (remote.length > 0 && programNamed("ssh") === undefined)
     throw new ClusterError("ssh is not installed; install openssh-client");
@@ -31,8 +32,8 @@ export async function checkNodes(file: NodesFile, plans: readonly Plan[]): Promi
   const plain = file.nodes.flatMap(({ name, supervisor }) => (supervisor === undefined ? name : []));
   if (needed.length > 0 && plain.length > 0) {
     const more = remote.length < file.nodes.length ? "; rules, queues and clocks need ssh" : "";
-    process.stderr.write(
-      `note     without the preset, the drill does not compare the processes, restart policies or timers of ${plain.join(", ")} with their start${more}\n`,
+    printNote(
+      `without the preset, the drill does not compare the processes, restart policies or timers of ${plain.join(", ")} with their start${more}`,
     );
   }
   return [
@@ -48,7 +49,7 @@ async function problemsOf(file: NodesFile, node: Node, needed: readonly Damage[]
   const script = node.supervisor === undefined ? "true" : preflightScript(node, peers, needed);
   try {
     const output = await runCommand(commandOn(file, node, { script }), file.commandSeconds);
-    for (const note of notesIn(output)) process.stderr.write(`note     ${node.name}: ${note}\n`);
+    for (const note of notesIn(output)) printNote(`${node.name}: ${note}`);
     return [];
   } catch (error) {
     if (!(error instanceof CommandError)) throw error;

@@ -10,8 +10,10 @@ import { newCommand, runVerb } from "../../host/command.ts";
 import { faultlineLine } from "../../host/command-line.ts";
 import { exitCodes, UsageError } from "../../host/exit-code.ts";
 import { addHelp, type HelpText } from "../../host/help.ts";
+import { type Label, row } from "../../host/labels.ts";
 import { createDirectory, writingTo } from "../../host/output.ts";
 import { unlessFailsWith } from "../../host/paths.ts";
+import { printLines } from "../../host/print.ts";
 import { hasTestScript, pipelineOf, pipelinePath } from "./pipeline.ts";
 import { coreTemplate, folderTemplate, inProcessTemplate, servicesTemplate, storeTemplate } from "./templates.ts";
 
@@ -24,7 +26,7 @@ interface NewFile {
 /** The text of a nodes file, and the remarks that the command prints about it. */
 export interface NodesDraft {
   readonly text: string;
-  readonly remarks: readonly { readonly label: string; readonly text: string }[];
+  readonly remarks: readonly { readonly label: Label; readonly text: string }[];
 }
 
 /** Reads one host of a running cluster. */
@@ -139,8 +141,11 @@ function initPipeline(storeFile: string): number {
 }
 
 function report(written: readonly string[], next: string, remarks: NodesDraft["remarks"] = []): number {
-  const lines = [...written.map((text) => ({ label: "wrote", text })), ...remarks, { label: "next", text: next }];
-  process.stdout.write(lines.map((line) => `${line.label.padEnd(9)}${line.text}\n`).join(""));
+  printLines(process.stdout, [
+    ...written.flatMap((path) => row("wrote", path)),
+    ...remarks.flatMap(({ label, text }) => row(label, text)),
+    ...row("advice", `next: ${next}`),
+  ]);
   return exitCodes.passed;
 }
 

@@ -78,7 +78,7 @@ export const mixText = ({ scopes }: Coverage): string =>
 export function limitsText({ limits }: Coverage): string {
   const sum = (rows: Coverage["limits"]): number => rows.reduce((total, { runs }) => total + runs, 0);
   const [all, blocked] = [sum(limits), sum(limits.filter((limit) => limit.blocked))];
-  return `${amountText(all, "run")} reached a documented limit of recovery: ${countText(all - blocked)} may have lost a write or a vote, ${countText(blocked)} only blocked the cluster`;
+  return `${amountText(all, "run")} reached a documented limit of recovery: their faults destroyed more of the members' state than Raft can repair, so ${countText(all - blocked)} were allowed to lose a write or a vote, and ${countText(blocked)} to stay blocked`;
 }
 
 export function linesOfCoverage(coverage: Coverage): readonly Line[] {
@@ -88,13 +88,12 @@ export function linesOfCoverage(coverage: Coverage): readonly Line[] {
   const names = never.length > namesShownMax ? "faultline sim --points lists all" : `never: ${never.join(", ")}`;
   const reached = `${points.length - never.length} of ${points.length} reached${never.length > 0 ? `; ${names}` : ""}`;
   return [
-    ...row("scopes", scopes.length > 1 && mixText(coverage)),
-    ...row("limits", coverage.limits.length > 0 && limitsText(coverage)),
-    ...(points.length === 0
-      ? []
-      : areAssertions
-        ? row("met", amountText(points.length, "assertion"))
-        : details(row("points", reached))),
+    ...row("checked", points.length > 0 && areAssertions && `${amountText(points.length, "assertion")} of the program`),
+    ...details([
+      ...row("tried", scopes.length > 1 && `scopes: ${mixText(coverage)}`),
+      ...row("tried", points.length > 0 && !areAssertions && `coverage points: ${reached}`),
+      ...row("note", coverage.limits.length > 0 && `${limitsText(coverage)}; see core/raft/recovery/README.md#limits`),
+    ]),
   ];
 }
 

@@ -16,7 +16,7 @@ function notShrunkText({ example }: Cause, all: readonly Cause[]): string | unde
   if (example.directory === undefined || example.summary.shrinking !== undefined) return undefined;
   const other = all.find((it) => it.example.directory === example.directory && it.example.summary.shrinking);
   const name = other?.example.summary.explanation?.name;
-  return name && `no: its run was shrunk for the failure "${name}", which may be the same bug`;
+  return name && `not shrunk: its run was shrunk for the failure "${name}", which may be the same bug`;
 }
 
 /** An excused entry has one line. */
@@ -35,11 +35,14 @@ function linesOfEntry(entry: Cause, how: { readonly hidesSteps: boolean }, notSh
     example.summary,
     example.directory,
     [
-      ...sideEffects.flatMap((text) => row("with", text)),
+      ...linesOfHarms(sideEffects, Infinity),
       ...linesOfHarms(others.filter((harm) => !isTwin(harm))),
-      ...details(others.filter(isTwin).flatMap((harm) => row("with", harm))),
-      ...row("seen", `in ${runsText(entry)}${seeds}${triggers && `; also ${triggers}`}`),
-      ...row("shrunk", notShrunk),
+      ...details(linesOfHarms(others.filter(isTwin), Infinity)),
+      ...details(
+        row("note", `seen in ${runsText(entry)}${seeds}${triggers && `; also ${triggers}`}`),
+        runs.length === 1,
+      ),
+      ...row("note", notShrunk),
     ],
     how,
   );

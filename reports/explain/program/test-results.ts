@@ -1,9 +1,11 @@
 /*
  * The results of a program's own tests, summed over runs.
  */
+
 import { worstFirst } from "../../../scenarios/targets/client/go/go-tests.ts";
 import type { RunResult, TestResult } from "../../../scenarios/verdict/run-result.ts";
 import { amountText } from "../../host/html.ts";
+import { details, type Line, row } from "../screen.ts";
 
 export interface SummedTest extends TestResult {
   readonly scenario: string;
@@ -22,11 +24,13 @@ export function summedTests(runs: readonly Pick<RunResult, "scenario" | "tests">
   });
 }
 
-/** For a terminal. A subtest that has passed gets no line. */
-export const linesOfTests = (tests: readonly SummedTest[]): string[] =>
+/** For a terminal. A test that has passed is a detail, and such a subtest gets no line. */
+export const linesOfTests = (tests: readonly SummedTest[]): Line[] =>
   tests
     .filter(({ name, outcome }) => outcome !== "passed" || !name.includes("/"))
-    .map(({ name, outcome, runs }) => `test     ${name}: ${outcome} in ${runs}`);
+    .flatMap(({ name, outcome, runs }) =>
+      details(row("tried", `${name}: ${outcome} in ${runs}`), outcome === "passed"),
+    );
 
 /** For example ", tests: 1 failed, 13 passed". Empty without tests. */
 export function testCountsText(tests: readonly TestResult[] = []): string {

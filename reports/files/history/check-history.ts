@@ -291,10 +291,3 @@ function heapBytesFor(contents: ParsedHistory): number {
     20 * length + 200 * byKey.size + 350 * [...byKey.values()].reduce((most, key) => Math.max(most, key.length), 0)
   );
 }
-
-/** A check and its violations, as indented lines. */
-export const linesOfCheck = ({ verdict, name, detail, violations }: CheckResult): string[] => [
-  `  ${verdict.padEnd(8)} ${name}: ${detail}`,
-  ...(violations[0]?.argument ?? []).map((line, at) => `  ${(at === 0 ? "why" : "").padEnd(8)} ${line}`),
-  ...violations.slice(1).map(({ rule, text }) => `           ${rule}: ${text}`),
-];

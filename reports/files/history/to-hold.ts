@@ -7,8 +7,9 @@ import type { CheckResult, VerdictWord } from "../../../scenarios/check/verdict.
 import { isRecord } from "../../../scenarios/shape.ts";
 import { type JudgedRun, judge } from "../../../scenarios/verdict/command-verdict.ts";
 import { verdictOfRun } from "../../../scenarios/verdict/run-verdict.ts";
+import { row, rows } from "../../explain/screen.ts";
 import { masked } from "../../host/secrets.ts";
-import { checkHistory, isHistory, linesOfCheck } from "./check-history.ts";
+import { checkHistory, isHistory } from "./check-history.ts";
 
 declare global {
   // vitest's assertions extend this global interface.
@@ -63,7 +64,16 @@ const isScenarioRun = (value: unknown): value is JudgedRun =>
   isChecked(value) && "scenario" in value && "failure" in value;
 
 const linesOfOpen = ({ checks }: Pick<JudgedRun, "checks">): string[] =>
-  checks.filter(({ verdict }) => verdict !== "holds").flatMap(linesOfCheck);
+  checks.flatMap(({ verdict, name, detail, violations: [first, ...further] }) =>
+    verdict === "holds"
+      ? []
+      : [
+          ...(verdict === "violated"
+            ? row("failure", `violates ${name}: ${detail}`)
+            : row("untested", `undecided ${name}: ${detail}`)),
+          ...rows("cause", [...(first?.argument ?? []), ...further.map(({ rule, text }) => `also ${rule}: ${text}`)]),
+        ],
+  );
 
 function judgementOf(received: unknown): { readonly verdict: VerdictWord; readonly reasons: readonly string[] } {
   const all = [received].flat();
@@ -76,7 +86,7 @@ function judgementOf(received: unknown): { readonly verdict: VerdictWord; readon
     "schedules" in run ? { ...run, scenario: `${run.scenario} (plan ${at + 1})` } : run,
   );
   const { verdict, failed, problems } = judge({ runs });
-  const ofCommand = problems.map((it) => `  ${it.verdict.padEnd(8)} ${it.text}`);
+  const ofCommand = problems.flatMap(({ verdict, text }) => row(verdict === "violated" ? "failure" : "untested", text));
   return { verdict, reasons: [...failed.flatMap(linesOfOpen), ...ofCommand] };
 }
 

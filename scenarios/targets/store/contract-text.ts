@@ -15,8 +15,8 @@ export function contractLinesOf(store: StoreFacts, promised: readonly string[]):
   );
   const limits = Object.entries({ startMs: startMsOf(store), callMs: callMsOf(store.limits), ...store.limits });
   return [
-    `checks   ${checks.map((name) => (isOnlySimulated(name) ? `${name} (only simulated)` : name)).join(", ")}`,
-    `limits   ${limits.map((entry) => entry.join(" ")).join(", ")}; progress within ${progressMsOf(store)} ms`,
-    ...Object.entries(store.except ?? {}).map(([name, reason]) => `except   ${name}: ${reason}`),
+    `checks: ${checks.map((name) => (isOnlySimulated(name) ? `${name} (only simulated)` : name)).join(", ")}`,
+    `limits: ${limits.map((entry) => entry.join(" ")).join(", ")}; progress within ${progressMsOf(store)} ms`,
+    ...Object.entries(store.except ?? {}).map(([name, reason]) => `except ${name}: ${reason}`),
   ];
 }

@@ -2,7 +2,7 @@
  * What `faultline crash` says beside the report of its search.
  */
 
-import { row } from "../../../reports/explain/screen.ts";
+import { row, rows } from "../../../reports/explain/screen.ts";
 import { UsageError } from "../../../reports/host/exit-code.ts";
 import { printable } from "../../../scenarios/history/logs/identity.ts";
 import { fileRules, patternOf } from "../../../scenarios/targets/folder/copy/old-or-new.ts";
@@ -70,16 +70,20 @@ export function linesOfDamage(
   const all = [...failed, ...excuses.keys()].flatMap((run) => entriesOf(run, nameOf));
   const distinct = [...new Map(all.map((it) => [JSON.stringify(it), it])).values()];
   const entries = distinct.filter((it) => !distinct.some((other) => other !== it && covers(other, it)));
-  if (entries.length === 0) return row("damage", verdict === "unknown" ? "undecided" : "none found");
+  if (entries.length === 0)
+    return row("impact", `damaged files: ${verdict === "unknown" ? "undecided" : "none found"}`);
   const [mild, severe] = [entries.filter((it) => !it.needsPowerLoss), entries.filter((it) => it.needsPowerLoss)];
   return [
-    ...row("damage", `after a kill or a disk error: ${listOf(mild) || "none found"}`),
-    ...(severe.length === 0
-      ? []
-      : [
-          ...row("damage", `only after a power loss: ${listOf(severe)}`),
-          ...row("", "Most tools promise nothing about a power loss. --except powerLoss leaves it out."),
-        ]),
+    ...row("impact", `damaged after a kill or a disk error: ${listOf(mild) || "none found"}`),
+    ...rows(
+      "impact",
+      severe.length === 0
+        ? []
+        : [
+            `damaged only after a power loss: ${listOf(severe)}`,
+            "Most tools promise nothing about a power loss. --except powerLoss leaves it out.",
+          ],
+    ),
   ];
 }
 

@@ -165,7 +165,7 @@ export class SimulationRunner<Result> {
     const { failure } = this.#campaign;
     assert(failure !== undefined, "only a failure is announced");
     const repeat = this.#options.environment.repeatOf(failure);
-    say(`seed ${failure.run.seed} fails, and ${next}: ${failure.text}\nrepeat  ${repeat}`);
+    say(`seed ${failure.run.seed} fails, and ${next}: ${failure.text}\nrepeat   ${repeat}`);
   }
 
   async #runStage({ tasks }: Stage): Promise<void> {

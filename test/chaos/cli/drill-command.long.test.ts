@@ -183,7 +183,7 @@ describe.skipIf(whyNoNamespaces !== undefined)(`with --network netns ${whyNoName
     await waitUntil(() => isRecorded(join(out, "steady-11-faultline-netns"), '"return"'), "an answer to a client");
     running.child.kill("SIGINT");
     const { code, stdout, stderr } = await running.ended;
-    expect(stdout).toMatch(/^unknown +1 run, 0 failed, 1 undecided.*\nreport .*steady-/m);
+    expect(stdout).toMatch(/^report .*steady-.*^unknown +1 run, 1 undecided/ms);
     expect(stderr.split("to exit immediately").length).toBe(2);
     expect(code).toBe(130);
     nothingIsLeft();

@@ -109,7 +109,7 @@ test("Ctrl-C ends the run in order: the report is written, and nothing is left b
   await waitUntil(() => isRecorded(join(out, "steady-11-faultline"), '"return"'), "an answer to a client");
   running.child.kill("SIGINT");
   const { code, stdout } = await running.ended;
-  expect(stdout).toMatch(/^unknown +1 run, 0 failed, 1 undecided.*\nreport .*steady-/m);
+  expect(stdout).toMatch(/^report .*steady-.*^unknown +1 run, 1 undecided/ms);
   expect(code).toBe(130);
   expect(existsSync(join(out, "steady-11-faultline", "report.html"))).toBe(true);
   nothingIsLeft();

@@ -52,10 +52,10 @@ test.skipIf(whyNoStockEtcd !== undefined)(
     writeScenario();
     const first = await faultline(`${search} --target etcd --excuse known --shrink-s 2`);
     expect(first.stdout).toContain("cause    watch: watch-progress-early");
-    expect(first.stdout).toMatch(/repeats {2}([1-5]) of \1 times?$/m);
+    expect(first.stdout).toMatch(/failed again in ([1-5]) of \1 drills?$/m);
     expect(first.code).toBe(1);
     const [, page = ""] =
-      /^ {2}cause {4}watch: watch-progress-early.*\n(?: .*\n)*? {2}page {5}(\S+)/m.exec(first.stdout) ?? [];
+      /^cause {4}watch: watch-progress-early.*\n(?:.+\n)*?report {3}(\S+)/m.exec(first.stdout) ?? [];
     expect(readFileSync(join(directory, page), "utf8")).toContain("watch-progress-early");
     const [name = ""] = readdirSync(join(directory, "known"));
     expect(readdirSync(join(directory, "known", name))).toEqual(["cause.json", "plan.json"]);
@@ -94,7 +94,7 @@ test.skipIf(whyNoStockEtcd !== undefined)(
 test("shards search different seeds, keep no run that holds, and can be merged", async () => {
   writeScenario();
   const shards = await Promise.all([1, 2].map((index) => faultline(`${search} --shard ${index}/2`)));
-  expect(shards.map(({ stderr }) => /holds +future seed (\d+)/.exec(stderr)?.[1])).toEqual(["2", "1"]);
+  expect(shards.map(({ stderr }) => /^tried +future seed (\d+).* → holds$/m.exec(stderr)?.[1])).toEqual(["2", "1"]);
   expect(readdirSync(join(directory, "out")).filter((name) => name.startsWith("future"))).toEqual([]);
   expect(await faultline("merge out --out merged")).toMatchObject({
     code: 0,

@@ -7,6 +7,7 @@ import { expect, test } from "vitest";
 import { faultPlan, toHold } from "../../../check.ts";
 import { linesOfResets } from "../../../reports/explain/account-text.ts";
 import { linesOfRun } from "../../../reports/explain/run-text.ts";
+import { shown } from "../../../reports/explain/screen.ts";
 import leaderKilled from "../../../scenarios/catalog/crash/leader-killed.ts";
 import type { HistoryEvent } from "../../../scenarios/history/history.ts";
 import { madeFaults } from "../../../scenarios/history/made-faults.ts";
@@ -195,10 +196,12 @@ test("an expected violation passes a test, and its lasting absence fails it", as
 test("a result says what its totals count, and which reads have the last writes", () => {
   const run = runPlan(planOf(leaderKilled, 17));
   expect(JSON.stringify(linesOfRun(run, undefined))).toMatch(
-    /the calls fit .*132 operations .* the other calls were refused.*in the last read of each key.*196 in all: 138 answered, 47 refused, 11 with .*watch 8 ok, 33 failed.*: 196 calls/,
+    /linearizable: 132 operations .* the other calls were refused.*in the last read of each key.*196 calls \(138 answered\).*47 refused, 11 with .*watch 8 ok, 33 failed.*: 196 calls/,
   );
   const { history } = runPlan(planWith([at(1).clockDrift("n1", 9)]));
-  expect(linesOfResets(accountOfRun({ history }).account)).toEqual([expect.stringContaining("reset of clockDrift")]);
+  expect(shown(linesOfResets(accountOfRun({ history }).account), true)).toEqual([
+    expect.stringContaining("reset of clockDrift"),
+  ]);
 });
 
 test("in a released plan, a restart still goes to the present leader", () => {

@@ -1,12 +1,14 @@
 /*
  * Runs `faultline runbook` as a process, with reports and members in a directory of the current test.
  */
+
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { expect, onTestFinished } from "vitest";
+import { onTestFinished } from "vitest";
 import { $, type ProcessPromise } from "zx/core";
 import { builtProgram } from "../../kit/build.ts";
+import { expectVerdict } from "../../kit/printed.ts";
 
 export const patience = { timeout: 900_000 };
 
@@ -23,6 +25,5 @@ export function runbookCommand(): {
 /** Expects that the command ends with the verdict "holds". */
 export async function passes(...args: string[]): Promise<void> {
   const { exitCode, stdout, stderr } = await runbookCommand().runbook(...args, "--seed=1", "--keep=0");
-  expect(stdout, `${stderr}${stdout}`).toMatch(/^holds /m);
-  expect(exitCode).toBe(0);
+  expectVerdict("holds", stderr + stdout, exitCode);
 }

@@ -29,7 +29,7 @@ exec ${process.execPath} ${builtProgram} etcdctl --command-timeout=120s "$@"
     "--etcdctl",
     etcdctl,
   );
-  const kept = /faultline runbook --continue (\S+)/.exec(stopped.stderr)?.[1] ?? "";
+  const kept = /faultline runbook --continue (\S+)/.exec(stopped.stdout)?.[1] ?? "";
   onTestFinished(async () => {
     if (existsSync(kept)) await runbook("--stop", kept);
   });
@@ -38,7 +38,9 @@ exec ${process.execPath} ${builtProgram} etcdctl --command-timeout=120s "$@"
   );
   expect(stopped.exitCode).toBe(1);
 
-  const [inspect, step] = [/source \S+/, /etcdctl .* get .*/].map((pattern) => pattern.exec(stopped.stderr)?.[0]);
+  const [inspect, step] = [/source \S+/, /etcdctl .* get .*/].map(
+    (pattern) => pattern.exec(stopped.stderr + stopped.stdout)?.[0],
+  );
   expect((await $`eval ${`${inspect}; ${step}`}`).stdout).toBe("/runbook/probe\nhello\n");
 
   const continued = await runbook("--continue", kept);

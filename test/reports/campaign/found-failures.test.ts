@@ -85,7 +85,6 @@ test.for([
   await faultline(`${sim} --out DIR/first`);
   expect(await faultline("replay DIR/first/mine-1 --trace --out DIR/out")).toMatchObject({
     code,
-    stdout: expect.stringMatching(/^[\d.]+ ms n1 /m),
-    stderr: expect.stringMatching(code === 1 ? /^violated /m : /^holds /m),
+    stdout: expect.stringMatching(code === 1 ? /^[\d.]+ ms n1 .*^violated /ms : /^[\d.]+ ms n1 .*^holds /ms),
   });
 });

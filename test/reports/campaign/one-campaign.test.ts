@@ -88,7 +88,7 @@ async function search(
   const shrinking = { cause: budget, totalMs: Infinity };
   const changes = typeof more === "function" ? more(stage) : more;
   const printed = await printedBy(() =>
-    runCampaign({ stages: [stage], shrinking, out, json: false, text: "stdout", signal, ...changes }),
+    runCampaign({ stages: [stage], shrinking, out, json: false, signal, ...changes }),
   );
   return { ...printed, kept, shrunk, overview: readFileSync(join(out, "overview.html"), "utf8") };
 }
@@ -100,14 +100,14 @@ test("each failure has one command and its page, and the output ends with the ve
   expect([code, shrunk]).toEqual([1, [2, 4]]);
   expect(stderr).toMatch(/^found .*: \S+outage-2\/report\.html$/m);
   expect(stdout).toMatch(
-    /^(?:\nfailure .*\n(?: (?! repeat).*\n)+ {2}repeat .*\n {2}page .*\n){2,}\ntested .*\nfaults .*\nviolated 3 runs, 2 failed, in .*\nreport +\S+overview\.html\n$/,
+    /^run .*\n(?:\nfailure .*\n(?:(?!repeat).+\n)+repeat .*\nreport .*\n){2,}\nreport +\S+overview\.html\nviolated 3 runs, 2 failed, in .*\n$/,
   );
   expect(stdout).not.toContain(skipped.reason);
 });
 
 test("the overview has the terminal's count of calls, also if a run has recorded another number", async () => {
   const { stdout, overview } = await search([{ ...passed, operations: 1 }]);
-  const [, calls = "no count"] = /^calls +([\d,]+) in all/m.exec(stdout) ?? [];
+  const [, calls = "no count"] = /^tried +([\d,]+) calls/m.exec(stdout) ?? [];
   expect(Number(calls)).toBeGreaterThan(1);
   expect(overview).toContain(`>${calls}<`);
   expect(overview).not.toContain(">operations<");
@@ -115,17 +115,17 @@ test("the overview has the terminal's count of calls, also if a run has recorded
 
 test("a check that leaves the command undecided is not among those that held", async () => {
   const checks = passed.checks.map((it) => (it.name === "linearizable" ? { ...it, verdict: "unknown" as const } : it));
-  expect((await search([passed])).stdout).toContain("held     linearizable in 1 run");
+  expect((await search([passed])).stdout).toContain("checked  linearizable");
   const { stdout, overview } = await search([passed, { ...passed, checks, verdict: "unknown" }]);
-  expect(stdout).toMatch(/^unknown +2 runs, 0 failed, 1 undecided/m);
-  expect(stdout + overview).not.toMatch(/held +linearizable|holds">linearizable/);
+  expect(stdout).toMatch(/^unknown +2 runs, 1 undecided/m);
+  expect(stdout + overview).not.toMatch(/^checked .*linearizable|holds">linearizable/m);
 });
 
 test("a search that holds names its gaps in one line, and --verbose only adds lines", async () => {
   const untested: Untested[] = [skipped, { kind: "file", name: "a.go", reason: "only Linux compiles it" }];
   const { code, stdout, kept } = await search([{ ...passed, untested }]);
   expect([code, kept]).toEqual([0, []]);
-  expect(stdout).toMatch(/^untested fault pause; file a\.go .*\nholds +1 run, 0 failed/m);
+  expect(stdout).toMatch(/^untested fault pause; file a\.go .*\nreport .*\nholds +1 run,/m);
   const full = (await search([{ ...passed, untested }], { verbose: true })).stdout.split("\n");
   expect(full).toEqual(
     expect.arrayContaining([...stdout.split("\n").slice(0, -3), "untested file a.go: only Linux compiles it"]),
@@ -143,11 +143,11 @@ test("a rule that breaks without faults is one entry, comes first, and is not sh
     afterKill,
     afterPowerLoss,
   ]);
-  expect(stdout.match(/^failure .*(?:\n .*)+/gm)).toEqual([
+  expect(stdout.match(/^failure .*(?:\n.+)+/gm)).toEqual([
     expect.stringMatching(
-      /cause +linearizable: [\w-]+\n.*3 runs, 3 signatures, also without any fault.*page +\S+store-trial-2/s,
+      /cause +linearizable: [\w-]+\n.*3 runs, 3 signatures, also without any fault.*report +\S+store-trial-2/s,
     ),
-    expect.stringMatching(/progress: no-progress\n +seen +in 4 runs:/),
+    expect.stringMatching(/progress: no-progress\nnote +seen in 4 runs:/),
   ]);
   expect([stderr.match(/^found /gm)?.length, shrunk]).toEqual([2, [4]]);
   expect(overview).toMatch(/<h1>Found: [a-z ]+, [a-z ]+ \(\d+ of \d+ runs hold\)<\/h1>/);
@@ -187,7 +187,7 @@ test("each signature of a folder's entry keeps a directory, because no seed repe
 
 test("a violated trial fails a campaign whose other runs hold, and its JSON appears only then", async () => {
   const scenariosOf = async (runs: readonly RunResult[]) => {
-    const { code, stdout } = await search(runs, { json: true, text: "stderr" });
+    const { code, stdout } = await search(runs, { json: true });
     return [code, stdout.match(/(?<="scenario":")[\w-]+/g)];
   };
   const broken = { ...other, scenario: "store-trial" };
@@ -222,7 +222,8 @@ test("the progress counts an undecided run as the verdict does", async () => {
   const { stdout, stderr } = await search([{ ...passed, verdict: "unknown", checks }], {}, () =>
     vi.advanceTimersByTime(31_000),
   );
-  for (const text of [stdout, stderr]) expect(text).toContain("1 run, 0 failed, 1 undecided, ");
+  expect(stderr).toContain("1 run, 0 failed, 1 undecided, ");
+  expect(stdout).toContain("1 run, 1 undecided, ");
 });
 
 test("the progress of a later stage counts an earlier run in both figures", async () => {
@@ -252,13 +253,13 @@ test("a slow trial names the usual reasons after 15 s, and shows its time every 
 });
 
 test("a campaign without a run names no time, because that would leave out its trial", async () => {
-  expect((await search([])).stdout).toMatch(/^unknown {2}0 runs, 0 failed$/m);
+  expect((await search([])).stdout).toMatch(/^unknown {2}0 runs$/m);
 });
 
 test("the reason of an undecided run keeps its further lines", async () => {
   const check = unknownResult("run-complete", 0, "write: refused\nn1 is not ready after 5000 ms");
   const { stdout } = await search([{ ...passed, verdict: "unknown", checks: [check] }]);
-  expect(stdout).toContain("run-complete: write: refused\n    n1 is not ready after 5000 ms");
+  expect(stdout).toContain("run-complete: write: refused\n         n1 is not ready after 5000 ms");
 });
 
 test("each entry of one run has its own steps, with the faults", async () => {
@@ -267,8 +268,8 @@ test("each entry of one run has its own steps, with the faults", async () => {
     { ...afterKill, checks: [...afterKill.checks, resultOf("assertions", [broken], 1, "")] },
   ]);
   const entries = stdout.split(/^failure /m).slice(1);
-  expect(entries.length).toBe(stdout.match(/^ {2}page /gm)?.length);
-  expect(entries.find((it) => /violated assertions \(/.test(it))).toMatch(/fault +n1 /);
+  expect(entries.length).toBe(stdout.match(/^report .*report\.html/gm)?.length);
+  expect(entries.find((it) => /violates assertions \(/.test(it))).toMatch(/fault +n1 /);
 });
 
 test.each([true, false])("an entry names the failure for which its run was shrunk, if that is %s", async (shrinks) => {
@@ -282,8 +283,8 @@ test.each([true, false])("an entry names the failure for which its run was shrun
     return {};
   });
   const [, first] = /^failure +(.*)/m.exec(stdout) ?? [];
-  const line = `no: its run was shrunk for the failure "${first}", which may be the same bug`;
-  expect([...new Set(stdout.match(/(?<=shrunk +)no: .*/g))]).toEqual(shrinks ? [line] : []);
+  const line = `not shrunk: its run was shrunk for the failure "${first}", which may be the same bug`;
+  expect([...new Set(stdout.match(/not shrunk: .*/g))]).toEqual(shrinks ? [line] : []);
 });
 
 test("a run is shrunk for its entry, and not for the side effect that it has shown first", async () => {
@@ -311,7 +312,7 @@ async function cutSearch(runs: readonly RunResult[], ranMs: number) {
         limit.cutRuns.push({ name: "outage seed 9", ranMs, repeat: "faultline replay nine" });
         limit.reach();
       };
-      return { stages: [{ ...stage, run }], signal: limit.signal, shard, json: true, text: "stderr" };
+      return { stages: [{ ...stage, run }], signal: limit.signal, shard, json: true };
     },
   );
   const merged = await printedBy(() => runMerge([folder, "--out", folder]));
@@ -349,7 +350,7 @@ test.each([
   const limited = (stage: Stage<Plan>) => ({ signal, stages: [{ ...stage, world: { ...stage.world, shrink } }] });
   const { stdout } = await search(runs, limited, () => vi.advanceTimersByTime(50_000));
   expect([budgetsMs, signal.aborted]).toEqual([[leftMs / 2, leftMs / 2], true]);
-  expect(stdout.match(/^limit +the time limit cut off the shrinking/gm)).toHaveLength(2);
+  expect(stdout.match(/^untested the time limit cut off the shrinking/gm)).toHaveLength(2);
 });
 
 test("the time limit stops a computation that lets no timer fire", () => {

@@ -89,10 +89,10 @@ test("the time begins after the runs of --seeds, which cannot stand in for the s
     return this;
   });
   const words = "sim --scope raft --seeds 2 --search-s 1 --jobs 1 --out".split(" ");
-  const { code, stderr } = await printedBy(() => run([...words, temporaryFolder()]));
-  expect([code, stderr]).toEqual([
+  const { code, stdout } = await printedBy(() => run([...words, temporaryFolder()]));
+  expect([code, stdout]).toEqual([
     3,
-    expect.stringMatching(/before a run of its search.*\nunknown +2 runs, 0 failed/m),
+    expect.stringMatching(/before a run of its search.*\nreport .*\nunknown +2 runs, in/m),
   ]);
 });
 

@@ -63,12 +63,14 @@ test("check gives the history of a run the verdict of that run: the checks and b
   const writeRun = (change: Partial<Plan>) => RunDirectory.create(path, { ...plan, ...change }).writeHistory(history);
   writeRun({ checks: ["leases"] });
   expect(await run(["check", path])).toBe(1);
-  expect(printed.stdout).toMatch(/unknown +evidence: no lease was granted.*^unknown /ms);
+  expect(printed.stdout).toMatch(/^untested too little.*^ +evidence: no lease was granted.*^unknown /ms);
   writeRun({ checks: ["linearizable"] });
   expect(await run(["check", path])).toBe(1);
   writeRun({ checks: ["linearizable"], meant: { violated: "linearizable", withinSeeds: 5 } });
   expect(await run(["check", join(path, "history.jsonl")])).toBe(0);
-  expect(printed.stdout).toMatch(/violates linearizable on purpose.*\nviolated \S+history.jsonl: /);
+  expect(printed.stdout).toMatch(
+    /violates linearizable on purpose.*\nholds +\S+history.jsonl: .*, violated as expected\n$/,
+  );
   rmSync(join(path, "plan.json"));
   expect(await run(["check", path])).toBe(1);
 });

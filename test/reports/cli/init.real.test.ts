@@ -29,7 +29,7 @@ test.each([
   [["fast-check"], "npm install -D vitest && npx vitest run"],
   [["fast-check", "vitest"], "npx vitest run"],
 ])("with the packages %j, the next step is %s", (packages, next) => {
-  expect(init(projectWith(packages), "--in-process", "register").stdout).toContain(`\nnext     ${next}\n`);
+  expect(init(projectWith(packages), "--in-process", "register").stdout).toContain(`\nadvice   next: ${next}\n`);
 });
 
 test("the examples for vitest compile without the DOM's types and without skipLibCheck", () => {
@@ -46,7 +46,7 @@ test.each([
   ['echo "Error: no test specified" && exit 1', "npm exec --no -- vitest run", "npm install -D vitest, then commit"],
 ])("with the test script %s, the workflow runs %s", (script, run, next) => {
   const cwd = temporaryFolder({ "package.json": JSON.stringify({ scripts: { test: script } }), "my #1/kv.ts": "" });
-  expect(init(cwd, "--ci", "./my #1/kv.ts").stdout).toContain(`wrote    ${workflow}\nnext     ${next}`);
+  expect(init(cwd, "--ci", "./my #1/kv.ts").stdout).toContain(`wrote    ${workflow}\nadvice   next: ${next}`);
   const { env, jobs } = parse(readFileSync(join(cwd, workflow), "utf8"));
   expect(env).toEqual({ TARGET: "./my #1/kv.ts" });
   expect(jobs.test.steps).toContainEqual(expect.objectContaining({ run }));

@@ -58,26 +58,25 @@ async function reportOf(stored: RunResult) {
   const directory = RunDirectory.create(temporaryFolder({}), stored.plan);
   directory.writeHistory(stored.history);
   directory.writeVerdict(stored);
-  const printed = await printedBy(() => runReport([directory.path]));
+  const printed = await printedBy(() => runReport([directory.path, "--verbose"]));
   const read = (name: string) => readFileSync(join(directory.path, name), "utf8");
   return { ...printed, markdown: read("report.md"), page: read("report.html") };
 }
 
 test("a failed drill of nodes begins with its record, and names the checks that held and the likely cause", async () => {
   const record = [
-    "",
-    "cluster  etcd 3.4.23 (nodes:a.yaml): db<1> (m1)",
-    "date     2026-03-01 14:03:19 UTC",
-    "made     1 fault: 1 kill",
-    "lost     none of the acknowledged writes",
-    "gap      1.20 s without an acknowledged write",
-    "impact   UTC               at  fault  node        lasted  new leader  no writes  repair to serving  failed calls",
+    "run      etcd 3.4.23 (nodes:a.yaml): db<1> (m1)",
+    "         date: 2026-03-01 14:03:19 UTC",
+    "tried    faults: 1 fault: 1 kill",
+    "impact   lost writes: none of the acknowledged writes",
+    "         longest gap: 1.20 s without an acknowledged write",
+    "         UTC               at  fault  node        lasted  new leader  no writes  repair to serving  failed calls",
     "         14:03:22.150  3.00 s  kill   db<1> (m1)  2.50 s      900 ms     1.20 s             300 ms             7",
   ];
   const { code, stdout, markdown, page } = await reportOf(run);
   for (const lines of [shown(linesOfRun(run, undefined)), stdout.split("\n")])
     expect(lines.slice(0, record.length)).toEqual(record);
-  expect(stdout).toMatch(/\nheld +durable.*\nmust run start it\n/s);
+  expect(stdout).toMatch(/\nchecked +durable.*\nmust run start it\n/s);
   expect(stdout).toContain("longest injected outage 2.50 s");
   expect(markdown).toMatch(/^# .*\n\n- \*\*Cluster:\*\* etcd 3.4.23[^#]*## Checks that held\n\n- durable/);
   expect(page).toMatch(/<dt>Cluster.*db&lt;1&gt;.*<h1.*checks held:<\/b> durable, final-reads/s);
@@ -90,7 +89,7 @@ test("a failed drill of nodes begins with its record, and names the checks that 
 
 test("a run without a date and names still opens, and report.md escapes its control characters", async () => {
   const { stdout, markdown } = await reportOf(old);
-  expect(stdout).toContain("cluster  nodes:a.yaml, version 3.4.23: m1\ndate     not recorded\n");
+  expect(stdout).toContain("run      nodes:a.yaml, version 3.4.23: m1\n         date: not recorded\n");
   expect(stdout).not.toContain("UTC");
   expect(markdown).toContain("it printed \\x1b[31m");
   expect(markdown).not.toContain("\x1b");
@@ -106,7 +105,9 @@ test.each<[string, (readonly CheckResult[])[]]>([
   ["unknown: the check linearizable is violated", [[...run.checks, violated("linearizable")]]],
   ["unknown in 1 of 2 runs, none in the others: the check durable was not tested", [run.checks, []]],
 ])("the lost writes are %s", (text, all) => {
-  expect(recordOf(all.map((checks) => ({ ...run, checks }))).find(({ label }) => label === "lost")?.text).toBe(text);
+  expect(recordOf(all.map((checks) => ({ ...run, checks }))).find(({ title }) => title === "Lost writes")?.text).toBe(
+    text,
+  );
 });
 
 test.each([

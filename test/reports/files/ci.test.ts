@@ -33,7 +33,7 @@ test("GitHub gets one annotation and one section for a cause, in which a key is 
   ]);
   expect(read("job").match(/^#.*/gm)).toEqual(["## Faultline: 3 of 5 runs hold", "### lost write in 2 runs"]);
   expect(read("job")).toContain("\\<b\\>100");
-  expect(read("job")).toContain("````\nfailure  lost write\n  violated");
+  expect(read("job")).toContain("````\nfailure  lost write\n         violates");
 });
 
 test("GitLab gets one finding for a cause", () => {

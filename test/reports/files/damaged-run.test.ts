@@ -64,7 +64,7 @@ describe.each(Object.keys(damages))("a file that is %s", (damage) => {
   ] as const)("%s run, %s: the page names it, and the run is %s", async (kind, name, verdict) => {
     const { code, stdout, read, left } = await reportAfter(kind, name, damage);
     expect(code).toBe(1);
-    expect(stdout).toMatch(new RegExp(`missing  ${name}.*^${verdict} `, "ms"));
+    expect(stdout).toMatch(new RegExp(`note     ${name}.*^${verdict} `, "ms"));
     expect(read("report.html")).toContain(`<b>Missing:</b> ${name}`);
     expect(read("report.html")).toContain(`class="badge ${verdict}"`);
     expect(read("junit.xml")).toContain("the directory of the run is incomplete");

@@ -63,7 +63,7 @@ test("a drill names the version, binary and flags of its etcd everywhere, and it
   const etcd = 'case "$*" in *--version) echo "etcd Version: 3.9.1";; *) echo "panic: no"; exit 2;; esac';
   const { cwd, sh } = shellWith({ ...installed, "my job/etcd": etcd });
   const options = "--target etcd --seed 1 --member-flag=--max-txn-ops=7 --file-system posix --out 'my job'";
-  const first = sh(`FAULTLINE_ETCD='my job/etcd' faultline drill steady ${options}`);
+  const first = sh(`FAULTLINE_ETCD='my job/etcd' faultline drill --verbose steady ${options}`);
   const tested = /etcd 3\.9\.1 \(\S*\/my job\/etcd\) with .*--max-txn-ops=7/;
   expect(first.stdout).toMatch(tested);
   for (const file of ["report.html", "junit.xml"]) {

@@ -68,19 +68,22 @@ test("threads give the same runs as one thread, even if the file has state, and 
   const digestsOf = (stdout: string) => stdout.match(/"digest":"\w+"/g) ?? [];
   expect(digestsOf(here.stdout).length).toBeGreaterThan(1);
   expect(digestsOf(threads.stdout)).toEqual(digestsOf(here.stdout));
-  expect(threads).toMatchObject({ status: 2, stderr: expect.stringContaining(here.stderr.split("\n").at(-2) ?? "?") });
+  expect(threads).toMatchObject({
+    status: 2,
+    stderr: expect.stringContaining(/^faultline: .*/m.exec(here.stderr)?.[0] ?? "?"),
+  });
   expect(here.stderr).toMatch(/mine\.ts: seed \d+: .*"n9" is not a member/);
 });
 
 test("a failed run names its file, and replay, shrink and report work without the file", async () => {
   const { folder, file, sim } = projectWith(failingScenario);
-  expect((await sim("--verify", "--verbose")).stderr).toContain(
-    `original faultline sim --from ${file} --seed 1 --verify`,
+  expect((await sim("--verify", "--verbose")).stdout).toContain(
+    `the run before shrinking: faultline sim --from ${file} --seed 1 --verify`,
   );
   rmSync(file);
   const directory = join(folder, "mine-1");
   expect((await printedBy(() => run(["report", directory]))).stdout).toContain("violated mine seed 1");
-  expect((await printedBy(() => run(["shrink", directory]))).code).toBe(0);
+  expect((await printedBy(() => run(["shrink", directory]))).code).toBe(1);
   expect((await printedBy(() => run(["replay", join(directory, "shrunk.json"), "--out", folder]))).code).toBe(1);
 });
 
@@ -104,7 +107,7 @@ test("shrink starts again if the shrunk plan of a run is damaged, and keeps a co
   const directory = join(folder, "mine-1");
   writeFileSync(join(directory, "shrunk.json"), '{"format":');
   expect(await printedBy(() => run(["shrink", directory]))).toMatchObject({
-    code: 0,
+    code: 1,
     stderr: expect.stringContaining("shrinking starts again"),
   });
   expect(readFileSync(join(directory, "shrunk-before.json"), "utf8")).toBe('{"format":');

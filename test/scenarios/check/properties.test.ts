@@ -33,7 +33,7 @@ test("a store whose reads return nothing fails toHold, and its history shrinks t
   );
   const [history = []] = result.counterexample ?? [];
   expect(history.filter(({ type }) => type === "call")).toHaveLength(2);
-  expect(String(result.errorInstance)).toContain("violated linearizable");
+  expect(String(result.errorInstance)).toContain("violates linearizable");
   expect(checkHistory(history.map(forget))).not.toHold();
 });
 

@@ -112,8 +112,8 @@ test("the command reads standard input, and names the format and what is missing
   vi.spyOn(process.stdin, Symbol.asyncIterator).mockImplementation(() => Readable.from([stale]).iterator());
   const { code, stdout } = await printedBy(() => runCheck(["-"]));
   expect(code).toBe(1);
-  expect(stdout).toMatch(/^format +jepsen.*^violated standard input: /ms);
-  expect(stdout).not.toMatch(/missing +(revisions|watches)/);
+  expect(stdout).toMatch(/^run +a history in the format jepsen.*^violated standard input: /ms);
+  expect(stdout).not.toMatch(/lacks (revisions|watches)/);
 });
 
 test("a directory stands for its history; other directories, archives and empty files are refused", async () => {

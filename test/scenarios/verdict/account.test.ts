@@ -147,26 +147,26 @@ test("a search is short below 150 runs in all its shards, and a folder's until i
   const ofServices = { ...search, neededRuns: 150, points: [{ name: "kill", runs: 9, total: 9 }] };
   expect(judge(ofServices).account.short).toMatchObject({ unit: "runs", done: 1 });
   const small = { scenario: "raft", runs: 500, tally: emptyTally };
-  expect(linesOfAccount(judge({ ...search, unlisted: [small], shardCount: 2 }).account, "holds").at(-1)).toContain(
+  expect(linesOfAccount(judge({ ...search, unlisted: [small], shardCount: 2 }).account, "holds").at(-2)).toContain(
     "1 counted run in each of 2 shards",
   );
   const { account, untested } = judge({ ...search, points: [{ name: "kill", runs: 2, total: 9 }] });
-  expect(shown(linesOfAccount(account, "holds")).slice(1)).toEqual([
-    "excused  2 errors: disk error (2); these do not count as failures",
-    expect.stringMatching(/^faults /),
+  expect(shown(linesOfAccount(account, "holds"))).toEqual([
     "tried    kill at 2 of 9 points",
-    "short    the search has tried only 2 of 9 points; run: faultline sim",
+    "excused  2 errors: disk error (2); these do not count as failures",
+    "untested the search has tried only 2 of 9 points",
+    "         for a sufficient search, run: faultline sim",
   ]);
   const fullTextOf = (faults: Account["faults"]) =>
     shown(linesOfAccount({ ...account, faults }, "violated"), true).join("\n");
-  expect(fullTextOf({ kill: 1 })).toMatch(/2 of 9 with kill; points with the same outcome can share one run$/);
-  expect(fullTextOf({ kill: 2 })).toMatch(/2 of 9 with kill$/);
+  expect(fullTextOf({ kill: 1 })).toMatch(/2 of 9 with kill; points with the same outcome can share one run$/m);
+  expect(fullTextOf({ kill: 2 })).toMatch(/2 of 9 with kill$/m);
   expect(shown(linesOfGaps({ verdict: "holds", account, untested }), true)).toContain(
     "untested 7 points with kill: the search ended earlier",
   );
-  expect(linesOfAccount({ ...account, commands: { sh: { ok: 0, failed: 7, unknown: 0 } } }, "holds")).toContain(
-    "commands sh 0 passed, 7 failed (under faults; successful runs without faults are not counted)",
-  );
+  expect(
+    shown(linesOfAccount({ ...account, commands: { sh: { ok: 0, failed: 7, unknown: 0 } } }, "holds"), true),
+  ).toContain("         sh 0 passed, 7 failed (under faults; successful runs without faults are not counted)");
 });
 
 test("the points of the test and of the recoveries have one line each", () => {
@@ -194,17 +194,17 @@ test("of much work that was cut off, the terminal shows a few entries, and count
   const untested = [1, 2, 3, 4, 5].map((seed) => cutOff(`the shrinking of seed ${seed}`, "finish it"));
   const judgement = judge({ runs: [{ ...run, untested }] });
   const lines = linesOfGaps(judgement);
-  const limits = (isVerbose: boolean) => shown(lines, isVerbose).filter((line) => line.startsWith("limit"));
+  const limits = (isVerbose: boolean) => shown(lines, isVerbose).filter((line) => line.startsWith("untested"));
   expect(limits(false)).toEqual([
-    "limit    the time limit cut off the shrinking of seed 1; finish it",
-    "limit    the time limit cut off the shrinking of seed 2; finish it",
-    "limit    the time limit cut off the shrinking of seed 3; finish it",
-    "limit    2 more, which --verbose lists",
+    "untested the time limit cut off the shrinking of seed 1; finish it",
+    "untested the time limit cut off the shrinking of seed 2; finish it",
+    "untested the time limit cut off the shrinking of seed 3; finish it",
+    "untested 2 more, which --verbose lists",
   ]);
   expect(limits(true).filter((line) => line.includes("cut off"))).toHaveLength(untested.length);
   expect(shown(linesOfGaps({ ...judgement, verdict: "violated" }))).toEqual([
-    "limit    the time limit cut off the shrinking of seed 1; finish it",
-    "limit    4 more, which --verbose lists",
+    "untested the time limit cut off the shrinking of seed 1; finish it",
+    "untested 4 more, which --verbose lists",
   ]);
 });
 
@@ -212,7 +212,24 @@ test("the command for a longer search keeps all but the limits", () => {
   const argv = "--search-s=5 --target ./kv.ts --shard 1/2 --out r/1 --no-keep-going --search-runs 3 --seed 7".split(
     " ",
   );
-  expect(withSearchLimit(argv, ["--search-runs", "150"]).join(" ")).toBe("--search-runs 150 --target ./kv.ts --seed 7");
+  expect(withSearchLimit(argv, ["--search-runs", "150"])?.join(" ")).toBe(
+    "--search-runs 150 --target ./kv.ts --seed 7",
+  );
+});
+
+test("no result advises the search that has just run", () => {
+  expect(withSearchLimit(["--target", "./kv.ts", "--search-runs=150"], ["--search-runs", "150"])).toBeUndefined();
+  expect(withSearchLimit(["--exhaustive", "--target", "./test"], ["--exhaustive"])).toBeUndefined();
+  expect(withSearchLimit(["--exhaustive", "--search-s", "5"], ["--exhaustive"])).toEqual(["--exhaustive"]);
+});
+
+test("a fault of a call that a folder never makes is no gap", () => {
+  const possible = { faults: ["failedSync", "fullDisk", "pause"] };
+  const points = [{ name: "fullDisk in the recovery", runs: 0, total: 4 }];
+  const judgement = judge({ runs: [{ ...run, untested: [], tally: { ...emptyTally, runs: 1, possible } }], points });
+  const lines = linesOfGaps(judgement, { isSearch: true });
+  expect(shown(lines)).toEqual(["untested faults pause, fullDisk (see --verbose)"]);
+  expect(shown(lines, true)).toContain("note     the test has no point for failedSync");
 });
 
 async function merged(second: object) {
@@ -237,9 +254,9 @@ async function merged(second: object) {
 test("a merge adds up the accounts of its shards in each output", async () => {
   const { text, json, page } = await merged({});
   expect(text).toMatch(
-    /^faults +2 kill, 2 powerLoss, 2 clockAhead; longest injected outage 1.20 s; 4 skipped[\s\S]*^never .*clockBack/m,
+    /^tried .* under 2 kill, 2 powerLoss, 2 clockAhead$[\s\S]*longest injected outage 1.20 s\n +4 skipped[\s\S]*^untested no run had .*clockBack/m,
   );
-  expect(text).toMatch(/^short .* 2 runs .*; run: faultline sim --search-runs 150$/m);
+  expect(text).toMatch(/^untested .* 2 runs .*\n.*, run: faultline sim --search-runs 150$/m);
   expect(json.account).toMatchObject({ runs: 2, faults: { kill: 2 } });
   expect(page).toMatch(/Short search.*Faults by kind.*Never occurred.*clockBack.*Calls by kind/s);
 });
@@ -248,7 +265,7 @@ test("a shard of an earlier release leaves open which kinds have never occurred"
   const { text, json, page } = await merged({ unlisted: [{ scenario: "outages", runs: 3, operations: 9, wallMs: 1 }] });
   expect(json).toMatchObject({ verdict: "holds", account: { runs: 1, uncountedRuns: 3, never: null } });
   expect(text).toContain("counted in 1 of 4 runs");
-  expect(text + page).not.toMatch(/^never|Never occurred/m);
+  expect(text + page).not.toMatch(/no run had|Never occurred/m);
 });
 
 async function checked(...lines: string[]): Promise<string> {
@@ -260,12 +277,12 @@ async function checked(...lines: string[]): Promise<string> {
 test("check lists a kind of call that never succeeded as not tested", async () => {
   const text = await checked("0 :ok :read 1", "1 :invoke :cas [1 2]", "1 :info :cas [1 2]", "2 :invoke :cas [1 3]");
   expect(text).toContain(
-    "calls    4 in all: 2 answered, 2 with an unknown outcome\n         cas 0 ok, 2 unknown; read 1 ok; write 1 ok",
+    "tried    4 calls (2 answered)\n         0 refused, 2 with an unknown outcome\n         cas 0 ok, 2 unknown; read 1 ok; write 1 ok",
   );
   expect(text).toContain("untested call cas: it never succeeded in 2 calls");
 });
 
 test("check explains a read of nil only if Knossos would pass the history", async () => {
-  expect(await checked("0 :ok :read nil")).toMatch(/violated.*Knossos lets nil match any value/);
+  expect(await checked("0 :ok :read nil")).toMatch(/violates.*Knossos lets nil match any value/);
   expect(await checked("0 :ok :read nil", "0 :invoke :read nil", "0 :ok :read 7")).not.toContain("Knossos");
 });

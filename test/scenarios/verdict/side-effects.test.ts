@@ -98,7 +98,7 @@ test("the short reports name the side effect of an entry", () => {
   const campaign = judgeCampaign({ runs });
   const text = `late stall (3 runs with 2 signatures, such as ${template.scenario} 2)`;
   expect(linesOfEnding(campaign, {})).toEqual(
-    expect.arrayContaining(["  cause    crash", expect.stringMatching(/^ {2}seen +in 3 runs/), `  with     ${text}`]),
+    expect.arrayContaining(["cause    crash", expect.stringMatching(/^note +seen in 3 runs/), `cause    also ${text}`]),
   );
   expect(markdownOf(campaign)).toMatch(/late stall.*<details>/s);
   expect(githubAnnotationsOf(campaign)[0]).toContain(`with: ${text}`);
@@ -153,5 +153,5 @@ test("a disagreement keeps an entry, although it follows from a loss in another 
 
 test("the end of a campaign names each signature of an entry whose run explains another entry", () => {
   const runs = [[crash, loss, { ...read, cause: "a further harm", follows: "loss" }]].map(runWith);
-  expect(linesOfEnding(judgeCampaign({ runs }), { notes: [] })).toContain("  with     a further harm");
+  expect(linesOfEnding(judgeCampaign({ runs }), { notes: [] })).toContain("cause    also a further harm");
 });

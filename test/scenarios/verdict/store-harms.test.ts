@@ -328,9 +328,9 @@ test("causes that shrink to the same one are one entry, which has the words of t
   const after = "durable: lost-write during a cut";
   const runs = [lossInCut().killOne(), lossInCut().killAll()].map((it) => shrunkRun(it, lossInCut()));
   expect(causesOf(runs).map(({ key }) => key)).toEqual([after]);
-  expect(causesOf(runs).flatMap(linesOfCause)).toContain(`  cause    ${after}`);
+  expect(causesOf(runs).flatMap(linesOfCause)).toContain(`cause    ${after}`);
   expect(causesOf(runs.map((run) => ({ ...run, directory: "out" }))).flatMap(linesOfCause)).toContainEqual(
-    expect.stringMatching(/confirm .*another bug.*faultline replay out\/plan.json$/),
+    expect.stringMatching(/advice .*another bug.*faultline replay out\/plan.json$/),
   );
   expect(causesOf(runs, undefined, { isSeparate: true }).map(({ key }) => key)).toEqual(
     runs.map(({ summary }) => summary.shrinking?.cause?.before),

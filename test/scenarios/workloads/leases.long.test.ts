@@ -8,7 +8,7 @@ import { temporaryFolder } from "../../kit/temporary-folder.ts";
 import { core, example, faultline, lateWrite } from "./lease-runs.ts";
 
 const run = (...words: string[]) => faultline(temporaryFolder(), ...words);
-const holds = { status: 0, text: expect.stringMatching(/^held .*\bmodel\b/m) };
+const holds = { status: 0, text: expect.stringMatching(/^checked .*\bmodel\b/m) };
 
 test("a search of the example finds the write after a lease", () => {
   const found = run("sim", "--search-runs", "30", "--no-keep-going", "--no-shrink", "--target", example);

@@ -90,12 +90,12 @@ describe.skipIf(reason)(`PostgreSQL${reason ? ` (${reason})` : ""}`, () => {
   });
 
   test("lacks the write skew of 12.3, and its version is reported", async () => {
-    const { code, stderr } = await replayWriteSkew("postgres");
-    expect([code, stderr]).toEqual([0, expect.stringMatching(/^tested +postgres \d+\.\d+.*^holds /ms)]);
+    const { code, stdout } = await replayWriteSkew("postgres");
+    expect([code, stdout]).toEqual([0, expect.stringMatching(/^run +postgres \d+\.\d+.*^holds /ms)]);
   });
 });
 
 test.skipIf(noOld)(`PostgreSQL 12.3 has a write skew at serializable${noOld ? ` (${noOld})` : ""}`, async () => {
-  const { code, stderr } = await replayWriteSkew(`postgres:bin=${oldBin}`);
-  expect([code, stderr]).toEqual([1, expect.stringMatching(/write skew \(G2-item\)\n.*version 12\.3/s)]);
+  const { code, stdout } = await replayWriteSkew(`postgres:bin=${oldBin}`);
+  expect([code, stdout]).toEqual([1, expect.stringMatching(/^run .*version 12\.3.*write skew \(G2-item\)\n/ms)]);
 });

@@ -59,7 +59,7 @@ describe("faultline sim", () => {
     printed.stdout = "";
     expect(await run(["replay", join(folder, "steady-5"), "--json"])).toBe(0);
     expect((JSON.parse(printed.stdout) as { digest: string }).digest).toBe(line["digest"]);
-    expect(printed.stderr).not.toContain("the code has changed");
+    expect(printed.stdout).not.toContain("the code has changed");
   });
 
   test("writes the results of a shard to a file that names the shard", async () => {
@@ -92,7 +92,7 @@ describe("faultline sim", () => {
     const verdict = JSON.parse(readFileSync(join(folder, "steady-5", "verdict.json"), "utf8")) as RunSummary;
     expect(verdict.repeat).toBe("faultline sim steady --seed 5 --verify --without-invariants");
     expect(verdict.checks.map(({ name }) => name)).toContain("repeatable");
-    expect(printed.stderr).toContain("verified the two runs of the plan were equal");
+    expect(printed.stdout).toContain("checked  the two runs of the plan were equal");
   });
 
   test("the runs of a range are made on demand", async () => {
@@ -128,8 +128,8 @@ describe("faultline sim", () => {
 describe("faultline replay and shrink", () => {
   test("replay exits with 1 when a check is violated, and names the check", async () => {
     expect(await run(["replay", written(shortPlan(1_000_000)), "--out", folder])).toBe(1);
-    expect(printed.stderr).toContain("violated progress");
-    expect(printed.stderr).toContain(`repeat   faultline replay ${join(folder, "plan.json")}`);
+    expect(printed.stdout).toContain("violates progress");
+    expect(printed.stdout).toContain(`repeat   faultline replay ${join(folder, "plan.json")}`);
     expect(existsSync(join(folder, "steady-2-replay", "report.html"))).toBe(true);
   });
 
@@ -137,12 +137,12 @@ describe("faultline replay and shrink", () => {
     const repeatPlan = "faultline drill --plan plan.json --target etcd";
     writeFileSync(join(folder, "verdict.json"), JSON.stringify({ world: "real", repeatPlan }));
     await run([command, written(shortPlan(0))]);
-    expect(printed.stderr).toContain(`to repeat that run: ${repeatPlan}`);
+    expect(command === "replay" ? printed.stdout : printed.stderr).toContain(`to repeat that run: ${repeatPlan}`);
   });
 
   test("replay --verify finds two runs of a plan equal", async () => {
     expect(await run(["replay", written(shortPlan(0)), "--verify"])).toBe(0);
-    expect(printed.stderr).toMatch(/two runs of the plan agree in all \d+ events/);
+    expect(printed.stdout).toMatch(/two runs of the plan agree in all \d+ events/);
   });
 
   test("replay --until-ms prints the last events and the state of each member", async () => {
@@ -159,16 +159,16 @@ describe("faultline replay and shrink", () => {
     vi.spyOn(scopes.cluster, "shrink").mockImplementation(function* () {});
     await run(["replay", written({ ...shortPlan(1_000_000), faults }), "--out", folder]);
     const directory = join(folder, "steady-2-replay");
-    printed.stderr = "";
+    printed.stdout = "";
     await run(["shrink", directory]);
     const { steps } = JSON.parse(readFileSync(join(directory, "verdict.json"), "utf8")).explanation;
     expect(steps.length).toBeGreaterThanOrEqual(faults.length);
-    expect(printed.stderr).toContain(linesOfSteps(steps).join("\n"));
+    expect(printed.stdout).toContain(linesOfSteps(steps).join("\n"));
   });
 
   test("shrink keeps the failure and removes the parts that it does not need", async () => {
     const file = written(shortPlan(1_000_000));
-    expect(await run(["shrink", file, "--shrink-s", "280", "--json"])).toBe(0);
+    expect(await run(["shrink", file, "--shrink-s", "280", "--json"])).toBe(1);
     const report = JSON.parse(printed.stdout) as {
       failure: string;
       partsBefore: number;
@@ -176,9 +176,9 @@ describe("faultline replay and shrink", () => {
       plan: string;
     };
     expect(report.partsAfter).toBeLessThan(report.partsBefore / 10);
-    printed.stderr = "";
+    printed.stdout = "";
     expect(await run(["replay", report.plan, "--out", folder])).toBe(1);
-    expect(printed.stderr).toContain(report.failure.split(":")[0]);
+    expect(printed.stdout).toContain(report.failure.split(":")[0]);
   });
 
   test("a plan that does not fail, a missing file and a plan of another version are refused", async () => {

@@ -66,6 +66,6 @@ test("the shortest story comes first, and only it shows its steps", () => {
   };
   const entries = causesOf([listed("raft", 9), listed("raft", 9), listed("server", 2)]);
   const lines = entries.flatMap((entry) => linesOfFailingCause(entry, entries));
-  expect(shown(lines).join("\n")).toMatch(/^(?!.*a step of raft).*a step of server.*steps {4}9, which --verbose/s);
+  expect(shown(lines).join("\n")).toMatch(/^(?!.*a step of raft).*a step of server.*--verbose lists the 9 steps/s);
   expect(shown(lines, true).join("\n")).toContain("a step of raft");
 });

@@ -37,17 +37,17 @@ async function tell(runs: number) {
     for (const seed of [1, 2, 3, 4, 5]) await sink.add(world.finished(stalledRun(seed)));
   };
   const shrinking = { cause: { ms: Infinity, runs }, totalMs: Infinity };
-  const { stderr } = await printedBy(() =>
-    runCampaign({ stages: [{ world, extent: 5, run: addAll }], shrinking, out, json: false, text: "stderr", signal }),
+  const { stdout, stderr } = await printedBy(() =>
+    runCampaign({ stages: [{ world, extent: 5, run: addAll }], shrinking, out, json: false, signal }),
   );
-  return { text: stderr, keptSeeds: readdirSync(out).flatMap((name) => /\d$/.exec(name) ?? []) };
+  return { text: stderr + stdout, keptSeeds: readdirSync(out).flatMap((name) => /\d$/.exec(name) ?? []) };
 }
 
 test("a cause is told once, by its shrunk smallest run, and only its first runs get a directory too", async () => {
   const { text, keptSeeds } = await tell(60_000);
   expect(text.match(/^failure +no progress after healing/gm)).toHaveLength(1);
-  expect(text).toMatch(/shrunk {3}from 5 to \d parts\n {2}repeat {3}faultline replay \S+-5\/shrunk.json/);
-  expect(text).toMatch(/seen +in 5 runs: \S+ 5, 1, 2, 3, 4$/m);
+  expect(text).toMatch(/shrunk from 5 to \d parts\n(?:advice .*\n)?repeat {3}faultline replay \S+-5\/shrunk.json/);
+  expect(text).toMatch(/seen in 5 runs: \S+ 5, 1, 2, 3, 4$/m);
   expect(text).not.toContain("is paused");
   expect(text).toMatch(/^found {4}no progress after healing: \S+-1\/report.html\n/);
   expect(keptSeeds).toEqual(["1", "2", "3", "5"]);
@@ -69,7 +69,7 @@ test("an interrupted shrink command writes its plan, unless an earlier one has f
     show.mockRestore();
     return [code, readFileSync(join(folder, "shrunk.json"), "utf8")];
   };
-  expect(await shrunkIn({})).toEqual([130, large]);
+  expect(await shrunkIn({})).toEqual([1, large]);
   expect(await shrunkIn({ "shrunk.json": small })).toEqual([130, small]);
 });
 
@@ -77,8 +77,8 @@ test("the replay of a shrunk plan that tests too little points to the whole plan
   const plan = planFileText({ ...quietPlan([]), checks: ["watch"], requires: ["watch"] });
   const folder = temporaryFolder({ "plan.json": plan, "shrunk.json": plan });
   const replay = (name: string) => printedBy(() => run(["replay", join(folder, name), "--out", folder]));
-  expect((await replay("shrunk.json")).stderr).toContain(`to confirm a fix, replay ${join(folder, "plan.json")}`);
-  expect((await replay("plan.json")).stderr).not.toContain("to confirm a fix");
+  expect((await replay("shrunk.json")).stdout).toContain(`to confirm a fix, replay ${join(folder, "plan.json")}`);
+  expect((await replay("plan.json")).stdout).not.toContain("to confirm a fix");
 });
 
 test("a budget in runs ends the shrinking after so many", async () => {

@@ -76,30 +76,30 @@ test("the commands find the bug after an edit, and count the schedules after the
   const { faultline, sim, use } = project();
   const traced = faultline("replay known/lost --trace");
   expect([traced.status, traced.stdout]).toEqual([1, expect.stringContaining("PUT /k00")]);
-  expect(traced.stderr).toMatch(/^failure +an acknowledged write was lost/m);
-  expect(traced.stderr).not.toContain("schedules");
+  expect(traced.stdout).toMatch(/^failure +an acknowledged write was lost/m);
+  expect(traced.stdout).not.toContain("schedules");
   expect([500, 9_000].map((ms) => faultline(`replay known/lost --until-ms ${ms}`).status)).toEqual([0, 1]);
 
   use("repaired");
   expect(faultline("replay known/lost")).toMatchObject({
     status: 0,
-    stderr: expect.stringMatching(
+    stdout: expect.stringMatching(
       /^(?!.*simulated machine \d).*tried +33 schedules of the plan, and none of them fails/s,
     ),
   });
   expect(faultline(`${sim} --from kill.ts --known known`)).toMatchObject({
     status: 0,
-    stderr: expect.stringContaining("tried    lost: 33 schedules of the plan, and none of them fails"),
+    stdout: expect.stringContaining("tried    lost: 33 schedules of the plan, and none of them fails"),
   });
 
   use("edited");
   const further = faultline("replay known/lost");
-  expect([further.status, further.stderr]).toEqual([
+  expect([further.status, further.stdout]).toEqual([
     1,
     expect.stringMatching(/schedules of the plan, and the last one fails/),
   ]);
-  const [, repeat = ""] = /^ +repeat +.*faultline (replay .*)/m.exec(further.stderr) ?? [];
-  expect(faultline(repeat)).toMatchObject({ status: 1, stderr: expect.not.stringContaining("schedules") });
+  const [, repeat = ""] = /^repeat +.*faultline (replay .*)/m.exec(further.stdout) ?? [];
+  expect(faultline(repeat)).toMatchObject({ status: 1, stdout: expect.not.stringContaining("schedules") });
   const known = faultline(`${sim} --search-s 0 --known known --json`);
   expect(JSON.parse(known.stdout.split("\n")[0] ?? "")).toMatchObject({ known: "lost", verdict: "violated" });
 });
@@ -110,14 +110,14 @@ test("a plan of another machine finds its bug, and says where it was recorded on
   const note = `the plan was recorded on simulated machine 5, and this is machine ${presentMachine}`;
   writeFileSync(path, JSON.stringify({ ...JSON.parse(readFileSync(path, "utf8")), machine: 5 }));
   const failed = faultline("replay known/lost --json");
-  expect(failed).toMatchObject({ status: 1, stderr: expect.not.stringContaining(note) });
+  expect(failed).toMatchObject({ status: 1, stdout: expect.not.stringContaining(note) });
   expect(readPlanFile(join(cwd, JSON.parse(failed.stdout).run))).not.toHaveProperty("otherMachine");
 
   use("repaired");
   const held = faultline("replay known/lost --json");
   expect(held).toMatchObject({ status: 0, stderr: expect.stringContaining(`note     ${note}`) });
   expect(JSON.parse(held.stdout)).toMatchObject({ verdict: "holds", recordedOnMachine: 5 });
-  expect(faultline(`${sim} --from kill.ts --known known`).stderr).toContain(`note     lost: ${note}`);
+  expect(faultline(`${sim} --from kill.ts --known known`).stdout).toContain(`note     lost: ${note}`);
   expect(faultline("shrink known/lost/plan.json")).toMatchObject({ status: 2, stderr: expect.stringContaining(note) });
   expect(await replayPlan(path, { target, out: join(cwd, "out") })).toMatchObject({ recordedOnMachine: 5 });
 });
@@ -152,7 +152,7 @@ test("the replay of a known failure also tries its original plan", () => {
   writeFileSync(join(cwd, "known/lost/original-ab.json"), original);
   const harmless = { ...JSON.parse(original), faults: [] };
   writeFileSync(file, JSON.stringify(harmless));
-  expect(faultline("replay known/lost")).toMatchObject({ status: 1, stderr: expect.stringContaining("original-ab") });
+  expect(faultline("replay known/lost")).toMatchObject({ status: 1, stdout: expect.stringContaining("original-ab") });
 });
 
 test("a replay without a plan is an error, and no test that passes", async () => {

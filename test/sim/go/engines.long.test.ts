@@ -19,15 +19,12 @@ const noGo = whyNoGo();
 
 describe.skipIf(noGo)(`with Go${noGo ? ` (${noGo})` : ""}`, { timeout: buildMsMax }, () => {
   test.for(engines)("%s keeps the writes that it has synced", async (engine) => {
-    const { code, stderr } = await simulate(engine, "sync");
-    expect([code, stderr]).toEqual([0, expect.stringMatching(/^holds +4 runs, 0 failed, in/m)]);
+    const { code, stdout } = await simulate(engine, "sync");
+    expect([code, stdout]).toEqual([0, expect.stringMatching(/^holds +4 runs, in/m)]);
   });
 
   test.for(engines)("%s loses writes without a sync", async (engine) => {
-    const { code, stderr } = await simulate(engine, "no-sync");
-    expect([code, stderr]).toEqual([
-      1,
-      expect.stringMatching(/\d+ acknowledged writes were lost\n {2}violated durable/),
-    ]);
+    const { code, stdout } = await simulate(engine, "no-sync");
+    expect([code, stdout]).toEqual([1, expect.stringMatching(/\d+ acknowledged writes were lost\n +violates durable/)]);
   });
 });

@@ -17,42 +17,44 @@ describe.skipIf(noGo)(`with Go${noGo ? ` (${noGo})` : ""}`, { timeout: buildMsMa
   test("a failed seed is shrunk, and repeats exactly with other variables and threads", async () => {
     const options = "--checks all --ignore situations --server --instances 2 --seeds 20 --faults-s 60 --shrink-s 3600";
     const first = await runWith(`${options} --jobs 2`, "--", service, "register");
-    expect(first.stderr).toContain("leased-key-lost: instance");
-    expect(first.stderr).toMatch(/The shortest plan found has [12] faults? of \d\d/);
+    expect(first.stdout).toContain("leased-key-lost: instance");
+    expect(first.stdout).toMatch(/The shortest plan found has [12] faults? of \d\d/);
     expect(first.code).toBe(1);
-    const history = historyOf(first.stderr);
-    vi.stubEnv("FAULTLINE_SEED", /FAULTLINE_SEED=(\S+)/.exec(first.stderr)?.[1]);
+    const history = historyOf(first.stdout);
+    vi.stubEnv("FAULTLINE_SEED", /FAULTLINE_SEED=(\S+)/.exec(first.stdout)?.[1]);
     vi.stubEnv("UNREAD", "x".repeat(100_000));
     const again = await runWith(options, "--", service, "register");
-    expect(historyOf(again.stderr)).toBe(history);
+    expect(historyOf(again.stdout)).toBe(history);
   });
 
   test("a correct service reaches its situations, and passing runs have reports on request", async () => {
     const options = "--checks all --server --instances 2 --seeds 2 --pairs 2 --report-all";
     const { code, stdout, stderr } = await runWith(options, "--", service, "register-again");
-    expect(stdout).toMatch(/^reached +.*holder-cut-off/m);
-    expect(stdout).toMatch(/seed 2 .*\n +report .*report\.html/);
+    expect(stdout).toMatch(/^tried +situations: .*holder-cut-off/m);
+    expect(stdout).toMatch(/seed 2 .*\nreport .*report\.html/);
     // After the first refusal, the port stays closed while its member is down.
     const membersDown = historyOf(/report +\S+members-down\S+/.exec(stdout)?.[0] ?? "");
     expect(membersDown.match(/"connection refused".*/g)?.length).toBeLessThanOrEqual(2);
-    expect(stdout + stderr).not.toContain("warning");
+    expect(stdout + stderr).not.toMatch(/warning|^excused/m);
     expect(code).toBe(0);
   });
 
   test("a recovery that works only once holds in each situation and seed, and fails in a pair", async () => {
-    const { code, stdout, stderr } = await runWith("--checks all --server", "--", service, "register-twice");
-    expect(stdout.match(/^violated \D.*/gm)).toEqual([
+    const { code, stdout } = await runWith("--checks all --server", "--", service, "register-twice");
+    expect(stdout.match(/^tried .* → violated$/gm)).toEqual([
       expect.stringContaining("situation holder-cut-off+holder-cut-off"),
     ]);
-    expect(stderr).toMatch(/^failure +leased-key-lost: .*FAULTLINE_SEED=holder-cut-off\+holder-cut-off /ms);
+    expect(stdout).toMatch(/^failure +leased-key-lost: .*FAULTLINE_SEED=holder-cut-off\+holder-cut-off /ms);
     expect(code).toBe(1);
   });
 
   test("with --keep-going, all runs are made, and their common cause is explained once", async () => {
-    const options = "--checks all --server --seeds 1 --pairs 0 --keep-going";
-    const { code, stdout, stderr } = await runWith(options, "--", service, "register");
-    expect(stdout).toMatch(/^violated .* situation holder-paused .* seed 1 .*^violated .* situation holder-cut-off /ms);
-    expect(stderr.match(/^usual repair: /gm)).toHaveLength(1);
+    const options = "--checks all --server --seeds 1 --pairs 0 --keep-going --verbose";
+    const { code, stdout } = await runWith(options, "--", service, "register");
+    expect(stdout).toMatch(
+      /situation holder-paused [^\n]* → violated$.* seed 1 .* situation holder-cut-off [^\n]* → violated$/ms,
+    );
+    expect(stdout.match(/^ +usual repair: /gm)).toHaveLength(1);
     expect(code).toBe(1);
   });
 
@@ -96,9 +98,9 @@ describe.skipIf(noGo)(`with Go${noGo ? ` (${noGo})` : ""}`, { timeout: buildMsMa
   });
 
   test("the members can be a stock etcd", async () => {
-    const { code, stderr } = await runWith("--checks all --server --target etcd@3.5.2", "--", service, "register");
-    expect(stderr).toContain("The situation holder-cut-off fails with 1 fault");
-    expect(stderr).toContain("tested  etcd 3.5.2");
+    const { code, stdout } = await runWith("--checks all --server --target etcd@3.5.2", "--", service, "register");
+    expect(stdout).toContain("The situation holder-cut-off fails with 1 fault");
+    expect(stdout).toContain("run      etcd 3.5.2");
     expect(code).toBe(1);
   });
 });

@@ -70,11 +70,11 @@ describe.skipIf(noGo)(`with Go${noGo ? ` (${noGo})` : ""}`, { timeout: buildMsMa
 
   test("a stalled goroutine is named by its function and line, and the run repeats exactly", async () => {
     const race = () => runWith("--server --faults stallProcess --seeds 20 --no-shrink", "--", service, "race");
-    const { code, stderr } = await race();
-    expect(stderr).toMatch(/a goroutine stalls for \d+ ms in main\.race \(main\.go:\d+\)/);
-    expect(stderr).toMatch(/ call +instance 1: put "key" .* · in main\.race \(main\.go:\d+\)/);
+    const { code, stdout } = await race();
+    expect(stdout).toMatch(/a goroutine stalls for \d+ ms in main\.race \(main\.go:\d+\)/);
+    expect(stdout).toMatch(/ call +instance 1: put "key" .* · in main\.race \(main\.go:\d+\)/);
     expect(code).toBe(1);
-    const history = historyOf(stderr);
-    expect(historyOf((await race()).stderr)).toBe(history);
+    const history = historyOf(stdout);
+    expect(historyOf((await race()).stdout)).toBe(history);
   });
 });

@@ -19,5 +19,5 @@ export function copyOfPrograms() {
   return { folder, module, out, service: join(module, "service"), runWith };
 }
 
-export const historyOf = (stderr: string): string =>
-  readFileSync(join(dirname(/^report +(.*)/m.exec(stderr)?.[1] ?? ""), "history.jsonl"), "utf8");
+export const historyOf = (stdout: string): string =>
+  readFileSync(join(dirname(/^report +(.*)/m.exec(stdout)?.[1] ?? ""), "history.jsonl"), "utf8");

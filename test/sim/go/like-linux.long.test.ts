@@ -65,9 +65,9 @@ describe.skipIf(noGo)(`with Go${noGo ? ` (${noGo})` : ""}`, { timeout: buildMsMa
       "signal_test.go": `//go:build unix\n\n${testFile("Unix", 't.Error("on Unix")')}`,
       "other_test.go": `//go:build !linux\n\n${testFile("Other", 't.Error("elsewhere")')}`,
     });
-    const { code, stderr } = await runIn(folder, [], folder);
-    expect(stderr).toMatch(/lock_linux_test\.go:3: on Linux.*signal_test\.go:5: on Unix/s);
-    expect(stderr).not.toContain("elsewhere");
+    const { code, stdout } = await runIn(folder, [], folder);
+    expect(stdout).toMatch(/lock_linux_test\.go:3: on Linux.*signal_test\.go:5: on Unix/s);
+    expect(stdout).not.toContain("elsewhere");
     expect(code).toBe(1);
   });
 
@@ -79,7 +79,7 @@ describe.skipIf(noGo)(`with Go${noGo ? ` (${noGo})` : ""}`, { timeout: buildMsMa
     });
     vi.stubEnv("GOFLAGS", "-race");
     const strict = await runIn(folder, ["--verbose"], folder);
-    expect(strict.stdout).toMatch(/^unknown .*^untested file \S*poll_linux_test\.go: Linux compiles it/ms);
+    expect(strict.stdout).toMatch(/^untested .*file \S*poll_linux_test\.go.*: Linux compiles it.*^unknown /ms);
     expect(strict.stdout).toMatch(/^untested test TestSkips: /m);
     expect(strict.stdout).toMatch(/^untested flag: .*-race/m);
     expect(strict.code).toBe(1);
@@ -133,15 +133,15 @@ describe.skipIf(noGo)(`with Go${noGo ? ` (${noGo})` : ""}`, { timeout: buildMsMa
       "teardown/x_test.go": `${other("teardown", "", '"os"')}func TestMain(m *testing.M) { m.Run(); os.Exit(1) }\n`,
       "plain/x.go": "package plain\n",
     });
-    const { code, stdout, stderr } = await runIn(folder, [], `${folder}/...`, "-tags", "slow", "-count=1");
-    expect(stdout).toContain("test     TestData: passed in 1 run");
-    expect(stdout).toMatch(/^no call +\S+unit: .*\(1 skipped\)/m);
-    expect(stdout).toMatch(/^violated \S+teardown$/m);
-    expect(stdout).toMatch(/^no tests \S+plain$/m);
-    expect(stderr).toContain("TestIt/sub failed in instance 1: main_test.go:3: too early");
-    expect(stderr).toContain("panic: assignment to entry in nil map, in panics.TestIt (x_test.go:3)");
-    expect(stderr).toContain("did not end within 120 s after healing, in stuck.TestIt (x_test.go:3)");
-    expect(stderr).toMatch(/instance 1 spins .* in spins\.TestIt \(x_test\.go:3\)/);
+    const { code, stdout } = await runIn(folder, ["--verbose"], `${folder}/...`, "-tags", "slow", "-count=1");
+    expect(stdout).toContain("tried    TestData: passed in 1 run");
+    expect(stdout).toMatch(/^tried +\S+unit → no call: .*\(1 skipped\)/m);
+    expect(stdout).toMatch(/^tried +\S+teardown → violated$/m);
+    expect(stdout).toMatch(/^tried +\S+plain → no tests$/m);
+    expect(stdout).toContain("TestIt/sub failed in instance 1: main_test.go:3: too early");
+    expect(stdout).toContain("panic: assignment to entry in nil map, in panics.TestIt (x_test.go:3)");
+    expect(stdout).toContain("did not end within 120 s after healing, in stuck.TestIt (x_test.go:3)");
+    expect(stdout).toMatch(/instance 1 spins .* in spins\.TestIt \(x_test\.go:3\)/);
     expect(readFileSync(join(folder, "out", "junit.xml"), "utf8")).toMatch(
       /name="TestData .*\/>.*name="TestIt\/sub [^>]*>\s*<failure message="main_test.go:3: too early"/s,
     );
@@ -196,7 +196,7 @@ describe.skipIf(noGo)(`with Go${noGo ? ` (${noGo})` : ""}`, { timeout: buildMsMa
   });
 
   test.for([
-    ["offsets", 0, /^world +virtual time, faultline, from seed 1\ntested/],
+    ["offsets", 0, /^run +faultline \S+, simulated, from seed 1\n/],
     ["hoard", 3, /instance 1 needs more than 512 MiB/],
     ["recurse", 3, /WebAssembly stops .* calls cannot nest as deeply.*main\.depth/s],
   ] as const)("the program %s gets exit code %i", async ([name, code, text]) => {
@@ -204,7 +204,7 @@ describe.skipIf(noGo)(`with Go${noGo ? ` (${noGo})` : ""}`, { timeout: buildMsMa
     vi.stubEnv("GOFLAGS", "'-ldflags=-X main.version=1.2'");
     expect(await runIn(folder, [], join(folder, "main"), name)).toMatchObject({
       code,
-      stderr: expect.stringMatching(text),
+      [code === 0 ? "stdout" : "stderr"]: expect.stringMatching(text),
     });
   });
 
@@ -222,6 +222,6 @@ describe.skipIf(noGo)(`with Go${noGo ? ` (${noGo})` : ""}`, { timeout: buildMsMa
   test("a stock etcd ends a stream that the program has half closed", async () => {
     const folder = moduleOf({ "main/main.go": program });
     const ended = await runIn(folder, ["--target", "etcd@3.7.5"], join(folder, "main"), "half-close", "{endpoint}");
-    expect(ended).toMatchObject({ code: 0, stdout: expect.stringMatching(/^holds /) });
+    expect(ended).toMatchObject({ code: 0, stdout: expect.stringMatching(/^holds /m) });
   });
 });

@@ -54,24 +54,24 @@ const noGo = whyNoGo();
 
 describe.skipIf(noGo)(`with Go${noGo ? ` (${noGo})` : ""}`, { timeout: buildMsMax }, () => {
   test("a test that only reports the error of a fault is told the markers", async () => {
-    const { code, stderr } = await runWith("--checks all", ".", "-run", "Plain");
-    expect([code, stderr]).toEqual([1, expect.stringMatching(/only reports the error.*"faultline\/heal" before it/s)]);
+    const { code, stdout } = await runWith("--checks all", ".", "-run", "Plain");
+    expect([code, stdout]).toEqual([1, expect.stringMatching(/only reports the error.*"faultline\/heal" before it/s)]);
   });
 
   test("no situation and no seed disturbs the calls behind the marker", async () => {
     const { code, stdout, stderr } = await runWith("--checks all --seeds 3 --pairs 1", ".", "-run", "Marked");
-    expect([code, stdout], stderr).toEqual([0, expect.stringMatching(/^reached +members-down, reply-lost/m)]);
+    expect([code, stdout], stderr).toEqual([0, expect.stringMatching(/^tried +situations: members-down, reply-lost/m)]);
   });
 
   test("the faults of a seed go on in a later test", async () => {
-    const { code, stderr } = await runWith(
+    const { code, stdout } = await runWith(
       "--seeds 5 --faults lostReplies --faults-s 60 --no-shrink",
       ".",
       "-run",
       "Later",
     );
-    expect([code, stderr]).toEqual([1, expect.stringContaining("faults have returned")]);
-    expect(stderr).not.toContain("only reports");
+    expect([code, stdout]).toEqual([1, expect.stringContaining("faults have returned")]);
+    expect(stdout).not.toContain("only reports");
   });
 
   test.for(["--checks all", "--seeds 1"])("with %s, a worker without --server is wrong usage", async (options) => {

@@ -45,8 +45,8 @@ describe.skipIf(noGo).for(["virtual", "real"])("with Go, in %s time", { timeout:
     ["BenchmarkPanics", "-run ^$ -bench Panics"],
     ["Example_panics", "-run panics"],
   ] as const)("%s fails the run, and is named with its message", async ([name, flags]) => {
-    const { code, stderr } = await runWith(1, flags);
-    expect([code, stderr]).toEqual([1, expect.stringMatching(new RegExp(`${name} failed in instance 1: .*wrong`))]);
+    const { code, stdout } = await runWith(1, flags);
+    expect([code, stdout]).toEqual([1, expect.stringMatching(new RegExp(`${name} failed in instance 1: .*wrong`))]);
   });
 
   test("each seed runs the tests, although Go could cache their result", async () => {

@@ -45,13 +45,13 @@ function search(mode: string, runs: number) {
 }
 
 test.for(["root-only", "no-barrier"])("ten runs show the mistake %s", async (mode) => {
-  const { code, stderr } = await search(mode, 10);
-  expect(stderr).toContain("the counter names a page that is not on the disk");
+  const { code, stdout } = await search(mode, 10);
+  expect(stdout).toContain("the counter names a page that is not on the disk");
   expect(code).toBe(1);
 });
 
 test("the correct server holds for 200 runs", async () => {
-  const { code, stderr } = await search("barrier", 200);
-  expect(stderr).toMatch(/holds +200 runs/);
+  const { code, stdout } = await search("barrier", 200);
+  expect(stdout).toMatch(/holds +200 runs/);
   expect(code).toBe(0);
 });

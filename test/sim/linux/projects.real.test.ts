@@ -6,7 +6,7 @@ import { chmodSync, existsSync, readdirSync, readFileSync, rmSync, writeFileSync
 import { join } from "node:path";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { guestScope } from "../../../sim/targets/scope.ts";
-import { printedBy } from "../../kit/printed.ts";
+import { type Printed, printedBy } from "../../kit/printed.ts";
 import { whyNoRedis } from "../../kit/redis.ts";
 import { run } from "../../kit/run-command.ts";
 import { temporaryFolder } from "../../kit/temporary-folder.ts";
@@ -32,9 +32,11 @@ const scenario = `
   import { scenario, workload } from "faultline";
   export default scenario({ name: "short", workload: workload({ clients: 1 }), faults: [], durationMs: 300 });`;
 
+const wordsOf = ({ stdout, stderr }: Printed): string => stderr + stdout;
+
 async function sim(folder: string): Promise<string> {
   const files = ["--from", join(folder, "short.mjs"), "--target", join(folder, "store.mjs")];
-  return (await printedBy(() => run(["sim", ...files, "--jobs", "1", "--out", join(folder, "out")]))).stderr;
+  return wordsOf(await printedBy(() => run(["sim", ...files, "--jobs", "1", "--out", join(folder, "out")])));
 }
 
 describe.skipIf(reason)(`a project${reason ? ` (${reason})` : ""}`, () => {
@@ -97,7 +99,7 @@ describe.skipIf(reason)(`a project${reason ? ` (${reason})` : ""}`, () => {
     expect(await sim(folder)).not.toContain("once more");
     const plan = join(folder, "out", ...readdirSync(join(folder, "out")).filter((name) => name.startsWith("short")));
     expect(readFileSync(join(plan, "members/n1.log"), "utf8")).toContain("Ready to accept connections");
-    const replay = async () => (await printedBy(() => run(["replay", join(plan, "plan.json")]))).stderr;
+    const replay = async () => wordsOf(await printedBy(() => run(["replay", join(plan, "plan.json")])));
     expect(await replay()).not.toContain("the recorded run");
     writeFileSync(join(folder, "part.sh"), "echo two; exit 1");
     expect(await sim(folder)).toContain("n1 does not start: two");

@@ -57,20 +57,18 @@ test.each([
 test("a campaign mixes the scopes and reports its coverage, and still gives one result for each seed", async () => {
   const { code, runs, stderr } = await faultline("sim --seeds 2 --jobs 1 --json --points --verbose");
   expect([code, runs.length]).toEqual([0, 2]);
-  expect(stderr).toMatch(/^holds +2 runs, 0 failed/m);
-  expect(stderr).toMatch(/^scopes +raft 6 runs .*store 6 runs .*server 2 runs .*cluster 2 runs/m);
-  expect(stderr).toMatch(/^points +[1-9]\d+ of \d+ reached/m);
+  expect(stderr).toMatch(/^holds +2 runs of clusters and 14 of their parts, in /m);
+  expect(stderr).toMatch(/^tried +scopes: raft 6 runs .*store 6 runs .*server 2 runs .*cluster 2 runs/m);
+  expect(stderr).toMatch(/^tried +coverage points: [1-9]\d+ of \d+ reached/m);
   expect(stderr).toMatch(/^ +0 runs {2}\S+: [A-Z]/m);
 });
 
 test("a search in runs names its first seed, and makes the same runs on any number of threads", async () => {
   const out = temporaryFolder({});
   const search = async (jobs: number) =>
-    (await faultline(`sim --scope raft --search-runs 195 --seed 5 --jobs ${jobs} --points --out ${out}`)).stderr;
+    (await faultline(`sim --scope raft --search-runs 195 --seed 5 --jobs ${jobs} --points --out ${out}`)).stdout;
   const [alone, parallel] = [await search(1), await search(2)];
-  expect(alone).toMatch(
-    /^world +simulated, faultline, from seed 5, a search of 195 runs\n.*^holds +195 runs, 0 failed/ms,
-  );
+  expect(alone).toMatch(/^run +faultline \S+, simulated, a search of 195 runs from seed 5\n.*^holds +195 runs, in/ms);
   const withoutTimes = (text: string) => text.replace(/^holds +195 runs.*/m, "");
   expect(withoutTimes(parallel)).toBe(withoutTimes(alone));
 });
@@ -83,7 +81,7 @@ test("shards of a search leave their interesting runs for each other, and can be
   expect(readdirSync(known).sort().join(" ")).toMatch(/^corpus-1-\w+\.json corpus-2-\w+\.json$/);
   expect(await printedBy(() => run(["merge", out, "--out", out, "--verbose"]))).toMatchObject({
     code: 0,
-    stdout: expect.stringMatching(/^points +[1-9].*^holds /ms),
+    stdout: expect.stringMatching(/^tried +coverage points: [1-9].*^holds /ms),
   });
   writeFileSync(join(known, "corpus-3-00.json"), "{}");
   expect((await shard(1)).stderr).toMatch(/corpus-3-00\.json: corpus.format: is missing/);
@@ -128,11 +126,11 @@ test("faultline bugs names the scope and the rule that find a bug, and its page 
 });
 
 test("runs that reach a limit of recovery are marked and counted", async () => {
-  const { runs, stderr } = await faultline("sim --scope raft --seeds 120 --jobs 1 --json");
+  const { runs, stderr } = await faultline("sim --scope raft --seeds 120 --jobs 1 --json --verbose");
   const limited = runs.filter(({ limit }) => limit !== undefined);
   const blocked = limited.filter((run) => run.blocked).length;
-  expect(stderr).toContain(`limits   ${limited.length} runs reached`);
+  expect(stderr).toContain(`note     ${limited.length} runs reached`);
   expect(stderr.replace(/\s+/g, " ")).toContain(
-    `${limited.length - blocked} may have lost a write or a vote, ${blocked} only blocked the cluster`,
+    `${limited.length - blocked} were allowed to lose a write or a vote, and ${blocked} to stay blocked`,
   );
 });

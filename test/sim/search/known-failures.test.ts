@@ -119,9 +119,9 @@ function excusing(scenario = failingWithAnswers) {
 
 test("a cause fails sim --excuse once, and then neither sim nor the merge of its shards", async () => {
   const { causes, out, sim } = excusing();
-  expect(await sim("--excuse", causes)).toMatchObject({ code: 1, stderr: expect.stringContaining("(new)") });
+  expect(await sim("--excuse", causes)).toMatchObject({ code: 1, stdout: expect.stringContaining("(new)") });
   const again = await sim("--excuse", causes, "--json", "--shard", "1/1");
-  expect(again).toMatchObject({ code: 0, stderr: expect.stringContaining("0 failed, 1 excused") });
+  expect(again).toMatchObject({ code: 0, stderr: expect.stringContaining("1 run, 1 excused") });
   expect(JSON.parse(again.stdout)).toMatchObject({ verdict: "violated", run: null });
   expect((await printedBy(() => run(["merge", out, "--excuse", causes, "--out", out]))).code).toBe(0);
   // One cause that is missing fails the run again.
@@ -137,15 +137,16 @@ test("a record of an earlier format that matches nothing is named, with the comm
   const file = join(causes, name, "cause.json");
   const { format, cause } = JSON.parse(readFileSync(file, "utf8"));
   writeFileSync(file, JSON.stringify({ format, version: 3, cause }));
-  expect(await sim("--accepted", causes)).toMatchObject({ code: 0, stderr: expect.not.stringMatching(/^record /m) });
+  expect(await sim("--accepted", causes)).toMatchObject({ code: 0, stdout: expect.not.stringMatching(/the record /) });
 
   writeFileSync(file, JSON.stringify({ format, version: 3, cause: `${cause} in other words` }));
-  const named = /^record .* has an earlier format, and matches no failure\n +if it means .*\n +(mkdir .*)/m;
+  const named =
+    /^note +the record .* has an earlier format, and matches no failure\n +if it means .*\naccept +(mkdir .*)/m;
   await sim("--accepted", causes, "--shard", "1/1");
   expect((await printedBy(() => run(["merge", out, "--accepted", causes, "--out", out]))).stdout).toMatch(named);
-  const { code, stderr } = await sim("--accepted", causes);
+  const { code, stdout } = await sim("--accepted", causes);
   expect(code).toBe(1);
-  execSync(named.exec(stderr)?.[1] ?? expect.unreachable(stderr));
+  execSync(named.exec(stdout)?.[1] ?? expect.unreachable(stdout));
   expect((await sim("--accepted", causes)).code).toBe(0);
 });
 
@@ -154,14 +155,14 @@ test.each(["--known", "--excuse"])("a violation is told although %s is on a full
   vi.spyOn(KnownFailures.prototype, "offer").mockImplementation(() => {
     throw new UsageError("no space left on device");
   });
-  const { code, stderr } = await sim(flag, causes);
-  expect(stderr).toMatch(/failure .*repeat .*violated .*no space left on device/s);
+  const { code, stdout, stderr } = await sim(flag, causes);
+  expect(stderr + stdout).toMatch(/no space left on device.*failure .*repeat .*violated /s);
   expect(code).toBe(1);
 });
 
 /** Runs the commands that a failed command has printed for its new causes. */
 function accept(output: string): void {
-  const commands = output.match(/(?<=^ {2}accept +)\S.*/gm) ?? [];
+  const commands = output.match(/(?<=^accept +)\S.*/gm) ?? [];
   expect(commands).not.toEqual([]);
   execSync(commands.join(" && "));
 }
@@ -171,7 +172,7 @@ test("a new cause fails every attempt with --accepted, until a user runs the pri
   expect((await sim("--accepted", causes)).code).toBe(1);
   const retry = await sim("--accepted", causes);
   expect([retry.code, existsSync(causes)]).toEqual([1, false]);
-  accept(retry.stderr);
+  accept(retry.stdout);
   const files = readdirSync(causes, { recursive: true });
   expect(files).toContainEqual(expect.stringMatching(/\/plan\.json$/));
   expect((await sim("--accepted", causes)).code).toBe(0);
@@ -191,7 +192,7 @@ test("merge --accepted prints how to accept the causes of its shards, and trusts
 
 test("an accepted cause does not become a known failure", async () => {
   const { causes, out, sim } = excusing();
-  accept((await sim("--accepted", causes)).stderr);
+  accept((await sim("--accepted", causes)).stdout);
   expect((await sim("--accepted", causes, "--known", `${out}-known`)).code).toBe(0);
   expect(readdirSync(`${out}-known`)).toEqual([]);
 });
@@ -213,7 +214,7 @@ test("--accepted refuses a directory that the command writes, and a file", async
 
 test("after shrinking has slipped to another bug, the found plan decides until it holds", async () => {
   const [found, other] = [excusing(), project()];
-  accept((await found.sim("--accepted", found.causes)).stderr);
+  accept((await found.sim("--accepted", found.causes)).stdout);
   await other.sim("fails.ts");
   const runOf = async (file: string) => {
     const plan = readPlan(file);

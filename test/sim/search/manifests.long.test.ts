@@ -82,13 +82,13 @@ test.each(manifests)(
     }
     const merged = await job(merging, manifest.mergeCommand, variables);
     expect(merged.output).toMatch(
-      /known\/mine\S+ \(new\).*shards 2 to \d+ of \d+ are missing\nunknown +\d+ runs of 1 shard, 0 failed/ms,
+      /known\/mine\S+ \(new\).*shards 2 to \d+ of \d+ are missing\nreport [^\n]*\nunknown +\d+ runs of 1 shard$/ms,
     );
     expect(merged.code).toBe(2);
 
     if (carried !== undefined) cpSync(join(merging, carried.save), join(next, carried.restore), { recursive: true });
     const again = await shard(next, 0, { ...few, CAMPAIGN: "second" });
-    expect(again).toMatchObject({ code: 1, output: expect.stringMatching(/known +mine.* runs, 1 failed/s) });
+    expect(again).toMatchObject({ code: 1, output: expect.stringMatching(/the kept plan mine.* runs, 1 failed/s) });
   },
 );
 
@@ -110,7 +110,9 @@ test.skipIf(whyNoGo()).each(goManifests)(
     expect(shard).toMatchObject({ code: 0, output: expect.not.stringContaining("compiling") });
 
     const merged = await job(checkout, manifest.mergeCommand, variables);
-    expect(merged.output).toMatch(/shards 2 to \d+ of \d+ are missing\nunknown +\d+ runs? of 1 shard, 0 failed/ms);
+    expect(merged.output).toMatch(
+      /shards 2 to \d+ of \d+ are missing\nreport [^\n]*\nunknown +\d+ runs? of 1 shard$/ms,
+    );
   },
 );
 
@@ -181,6 +183,9 @@ test.skipIf(whyNoNativeGuests() ?? whyNoImages()).each(folderManifests)(
     const merged = await job(merging, manifest.mergeCommand, variables);
     expect(merged.output).toMatch(/the state is empty.*known\/\S+ \(new\).*^violated .* of 2 shards/ms);
     expect(merged.code).toBe(1);
-    expect(await shard(0, true)).toMatchObject({ code: 1, output: expect.stringMatching(/known +\S*command-failed/) });
+    expect(await shard(0, true)).toMatchObject({
+      code: 1,
+      output: expect.stringMatching(/the kept plan \S*command-failed/),
+    });
   },
 );

@@ -49,7 +49,7 @@ test("shrinking keeps only the parts that the failure needs", () => {
 
 test("without time for a try, shrinking returns the plan unchanged", async () => {
   const run = runPlan(quietPlan([]));
-  expect(await shrinkFailure(run, { mayGoOn: () => false })).toEqual({ plan: run.plan, tries: 0 });
+  expect(await shrinkFailure(run, { mayGoOn: () => false })).toEqual({ plan: run.plan, tries: 0, isCut: true });
 });
 
 test("shrinking a program goes on from the faults that its failed run has used", () => {

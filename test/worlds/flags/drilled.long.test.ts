@@ -61,7 +61,7 @@ function commandsOf(): readonly (readonly FlagUse<Kind>[])[] {
       { flag: "--tls", refusedOn: otherPrograms, in: "verdict.json", shows: /tls/ },
       { flag: "--member-flag=--max-txn-ops=99", refusedOn: otherPrograms, in: "plan.json", shows: /max-txn-ops=99/ },
       { flag: `--release ${findEtcd()}`, refusedOn: allBut("etcd"), in: "verdict.json", shows: /--release/ },
-      { flag: "--installed", refusedOn: allBut("store"), shows: /tested +redis/ },
+      { flag: "--installed", refusedOn: allBut("store"), shows: /^run +redis/m },
       { flag: "--json", shows: /^\{.*"seed":7/m },
       ...[from, out],
     ],

@@ -69,7 +69,7 @@ const ofSim: Commands = [
       flag: "--drills 1",
       refusedOn: ["core"],
       ignoredOn: folders,
-      shows: /real processes (?:broke|did not)|no drill ran/,
+      shows: /real processes (?:broke|did not)|not tried on real processes/,
     },
     { flag: "--excuse DIR/excused", in: "cause.json", shows: /faultline-cause/ },
     ...[shrinkRuns, out, json, verbose],
@@ -78,7 +78,7 @@ const ofSim: Commands = [
     { flag: "--search-s 60", shows: /a search of 60 s.*, then up to \d+ s to finish runs/ },
     { flag: "--no-keep-going", shows: /^violated \d+ runs?, 1 failed/m },
     { flag: "--verify", shows: /--verify/ },
-    { flag: "--accepted DIR/accepted", shows: /^ {2}accept /m },
+    { flag: "--accepted DIR/accepted", shows: /^accept /m },
     { flag: "--known DIR/known", shows: /\/known\/\S+/ },
     ...[noShrink, withoutInvariants, out],
   ],
@@ -99,7 +99,7 @@ const ofReplay: Commands = [
   [{ flag: "--trace", shows: /^(?:start\+)?[\d.]+ ms /m }, out],
   [
     { flag: "--until-ms 0", shows: /^(?!.*\n[1-9][\d.]* ms)/s },
-    { flag: "--files DIR/files", refusedOn: ["core"], shows: /^files +written/m },
+    { flag: "--files DIR/files", refusedOn: ["core"], shows: /^wrote +the files/m },
   ],
 ];
 

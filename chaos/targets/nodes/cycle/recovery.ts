@@ -142,7 +142,7 @@ export class Recovery {
       if (nowMs >= tellsAtMs && nowMs < endMs) {
         tellsAtMs += tellEveryMs;
         process.stderr.write(
-          `waiting  until ${node.name} serves, for up to ${Math.ceil((endMs - nowMs) / 1_000)} s more\n`,
+          `waiting until ${node.name} serves, for up to ${Math.ceil((endMs - nowMs) / 1_000)} s more\n`,
         );
       }
       return serves.hasAnsweredSince(beganMs) || isInVain() || (nowMs >= endMs && hasFailed());

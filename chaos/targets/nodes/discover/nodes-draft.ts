@@ -1,8 +1,10 @@
 /*
  * Turns the findings on one host into the text of a nodes file, and into remarks for the operator.
  */
+
 import { posix } from "node:path";
 import { counted, shellWord } from "../../../../core/text.ts";
+import type { Label } from "../../../../reports/host/labels.ts";
 import { OptionError } from "../../../cluster/cluster-error.ts";
 import { keysOf } from "../file/supervisor.ts";
 import { type Address, type ClusterFacts, type ListedMember, urlOf } from "./cluster-facts.ts";
@@ -13,7 +15,7 @@ import type { ServerSettings } from "./server-settings.ts";
 /** The text of a nodes file, and the remarks about it. */
 export interface Draft {
   readonly text: string;
-  readonly remarks: readonly { readonly label: string; readonly text: string }[];
+  readonly remarks: readonly { readonly label: Label; readonly text: string }[];
 }
 
 interface Findings extends ClusterFacts {
@@ -38,7 +40,7 @@ const quoted = (text: string): string =>
   JSON.stringify(text).replace(/[^ -~]/g, (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, "0")}`);
 const commented = (line: string, comment: string): string => `${line.padEnd(28)} # ${comment}`;
 const isRemote = ({ host }: Address): boolean => !/^(?:localhost|127\.[\d.]+|0\.0\.0\.0|::1?)$/.test(host);
-const remarkIf = (applies: boolean, label: string, text: string) => (applies ? [{ label, text }] : []);
+const remarkIf = (applies: boolean, label: Label, text: string) => (applies ? [{ label, text }] : []);
 
 /** @throws OptionError if a drill could not reach the voters, or not tell their hosts apart */
 export function draftOf(findings: Findings): Draft {
@@ -99,24 +101,24 @@ function nodes({ host, server, settings, members, isCurrent }: Findings, voters:
     ],
     remarks: [
       {
-        label: "found",
+        label: "note",
         text: `${counted(voters.length, "voter")}; ${server.title} has its data in ${quoted(dataDirectory)}`,
       },
       ...remarkIf(learners > 0, "note", `the file leaves out ${counted(learners, "learner")}`),
       ...remarkIf(
         !isCurrent,
-        "check",
+        "advice",
         "the peer port did not list the members, so they come from initial-cluster, which lacks all later ones; add each further voter of etcdctl member list to the file",
       ),
       ...remarkIf(
         voters.length > 1 && /\/volumes\/[\da-f]{64}\//.test(dataDirectory),
-        "check",
+        "advice",
         "the volume is anonymous, so its path differs on each host; give each other node its own data-dir",
       ),
       ...Object.entries({ ...keys, "data-dir": dataDirectory }).flatMap(([key, value]) =>
         remarkIf(
           voters.length > 1 && value.includes(name),
-          "check",
+          "advice",
           `${key} contains the name of the member ${quoted(name)}; give each other node its own ${key} if it differs`,
         ),
       ),
@@ -141,7 +143,7 @@ function tls(findings: Findings, voters: readonly Voter[]): Section {
     const text = `the TLS files beside the file: ssh ${shellWord(host.login)} ${shellWord(pack)} | tar -x`;
     return {
       lines: Object.entries(names).map(([key, file]) => `${key}: ${file}`),
-      remarks: [{ label: "needs", text }],
+      remarks: [{ label: "advice", text: `the drill needs ${text}` }],
     };
   }
   const { caFile } = settings.client;
@@ -156,13 +158,16 @@ function tls(findings: Findings, voters: readonly Voter[]): Section {
   ];
   return {
     lines: files.map(([key, file]) => `${key}: ${file}`),
-    remarks: files.map(([, file, what]) => ({ label: "needs", text: `${file} beside the file: ${what}` })),
+    remarks: files.map(([, file, what]) => ({
+      label: "advice",
+      text: `the drill needs ${file} beside the file: ${what}`,
+    })),
   };
 }
 
 function user({ needsUser, settings }: Findings): Section {
   if (needsUser === false)
-    return { lines: [], remarks: [{ label: "found", text: "authentication is off, so the drill needs no user" }] };
+    return { lines: [], remarks: [{ label: "note", text: "authentication is off, so the drill needs no user" }] };
   const hasCertificate = settings.client.caFile !== undefined;
   const condition = needsUser ? "because" : "if";
   const alternative = hasCertificate ? ", unless the client certificate names that user" : "";
@@ -171,7 +176,7 @@ function user({ needsUser, settings }: Findings): Section {
     lines: [
       commented(`${needsUser && !hasCertificate ? "" : "# "}user: root`, "the password comes from ETCDCTL_PASSWORD"),
     ],
-    remarks: [{ label: "needs", text }],
+    remarks: [{ label: "advice", text: `the drill needs ${text}` }],
   };
 }
 
@@ -200,11 +205,11 @@ function limits(findings: Findings): Section {
       ),
     ],
     remarks: [
-      { label: "allows", text: "kills, stops, pauses, partitions, and delay and loss between the peers" },
-      { label: "allows", text: snapshots },
+      { label: "note", text: "the file allows kills, stops, pauses, partitions, and delay and loss between the peers" },
+      { label: "note", text: `the file allows ${snapshots}` },
       ...remarkIf(
         isKubeadm,
-        "check",
+        "advice",
         "each API server of kubeadm fails with its local member; enable steady in the file, so that the drill notices when Kubernetes stops answering",
       ),
     ],

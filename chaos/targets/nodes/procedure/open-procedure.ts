@@ -2,8 +2,10 @@
  * A run around an operator's command (docs/your-nodes.md). Its machines refuse each fault, and it has no connection
  * to any node but that of a client. So neither the drill nor a timer can start a node that the command has stopped.
  */
+
 import { join } from "node:path";
 import { assert } from "../../../../core/index.ts";
+import { printNote } from "../../../../reports/host/print.ts";
 import { type CheckResult, resultOf, unknownResult, violationBy } from "../../../../scenarios/check/verdict.ts";
 import { commandLog, procedureEvent } from "../../../../scenarios/history/procedure.ts";
 import { foreignMachines } from "../../../../scenarios/run/faults/foreign-machines.ts";
@@ -37,7 +39,7 @@ export async function openProcedure(
   const members = tests && (await watchMembers(file));
   const observer = new NodeObserver(file.nodes, service);
   const announceAndRun = (): Promise<CommandEnd> => {
-    process.stderr.write(`command  ${lineOf(words)}\n`);
+    printNote(`your command begins: ${lineOf(words)}`);
     return runCommand(words, logFile);
   };
   const cycle = new ProcedureCycle(file, { observer, tests, signal, runCommand: announceAndRun });

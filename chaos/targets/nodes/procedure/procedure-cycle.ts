@@ -2,7 +2,9 @@
  * The cycle of a run around an operator's command. It makes no fault and no repair: it waits until the nodes serve, runs the
  * command, and waits until the voters serve again. Any state of a node is right meanwhile.
  */
+
 import { setTimeout as pause } from "node:timers/promises";
+import { printNote } from "../../../../reports/host/print.ts";
 import type { Fault } from "../../../../scenarios/plan/faults/faults.ts";
 import type { FaultResult } from "../../../../scenarios/run/faults/fault-effect.ts";
 import type { FaultCycle } from "../../../../scenarios/run/faults/machines.ts";
@@ -146,7 +148,7 @@ export class ProcedureCycle implements FaultCycle {
       return;
     }
     record(`the command ${endText(this.end)}`);
-    if (this.end.exitCode !== 0) process.stderr.write(`command  ${endText(this.end)}\n`);
+    if (this.end.exitCode !== 0) printNote(`your command ${endText(this.end)}`);
     const goesOn = this.#waitOf(commandSeconds * 1_000);
     const survey = await this.#tests?.untilVotersServe(goesOn);
     // A node that is no voter any more never serves again.
@@ -185,7 +187,7 @@ export class ProcedureCycle implements FaultCycle {
       if (leftMs > 0 && nowMs >= tellsAtMs) {
         tellsAtMs += tellEveryMs;
         const seconds = Math.ceil(leftMs / 1_000);
-        process.stderr.write(`waiting  for ${awaited.join(", ")} to serve, for up to ${seconds} s more\n`);
+        process.stderr.write(`waiting for ${awaited.join(", ")} to serve, for up to ${seconds} s more\n`);
       }
       return leftMs > 0;
     };

@@ -82,7 +82,7 @@ export const pauseMsMax = 16_000;
 /** The lines that a command prints at the first end of a service. */
 export const firstEndText = ({ name, status, log }: ServiceEnd): string =>
   [
-    `service  ${name} has ended with ${statusText(status)}; Faultline starts it again, in case it waits for another service`,
+    `the service ${name} has ended with ${statusText(status)}; Faultline starts it again, in case it waits for another service`,
     ...excerptOf(log).map((line) => `  ${name}: ${printable(shortened(line))}`),
   ].join("\n");
 

@@ -140,7 +140,9 @@ export class Services {
     if (isDone) this.#final.add(name);
     if (isDone && !this.#jobs.has(name)) (hasFaults ? this.#down : this.#jobs).add(name);
     if (isDone)
-      this.#world.onFirstEnd?.(`service  ${name} has ended with exit code 0, so it stays down and gets no more faults`);
+      this.#world.onFirstEnd?.(
+        `the service ${name} has ended with exit code 0, so it stays down and gets no more faults`,
+      );
     if (this.hasFinished(name)) return;
     if (manager !== undefined) this.#policy.noteEarlyExit(end);
     else if (this.#policy.leavesDown(end)) {

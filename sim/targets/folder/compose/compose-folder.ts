@@ -8,6 +8,7 @@ import { assert } from "../../../../core/index.ts";
 import { withAbortSignal } from "../../../../reports/host/abort-signal.ts";
 import { exitCodes, UsageError } from "../../../../reports/host/exit-code.ts";
 import { isReadable } from "../../../../reports/host/paths.ts";
+import { printNote } from "../../../../reports/host/print.ts";
 import { composeFileName, composeNameIn, savedComposeName } from "../../../../reports/load/folder-target.ts";
 import { type FindCertificates, type NamedServices, readFolderWith } from "../../../../reports/load/test-folder.ts";
 import type { Variables } from "../../../../scenarios/history/tested.ts";
@@ -47,7 +48,7 @@ export async function readComposeFolder(
   };
   const notes = new Set<string>();
   const onNote = (note: string): void => {
-    if (!notes.has(note)) process.stderr.write(`compose  ${note}\n`);
+    if (!notes.has(note)) printNote(note);
     notes.add(note);
   };
   let parts: Omit<NamedServices, "given">;
@@ -175,7 +176,7 @@ async function openContainers(machines: readonly ComposeMachine[], context: Comp
     name: service.image ?? `${context.project.name}-${key}`,
     isBuilt: service.build !== undefined,
   }));
-  const onNote = (note: string): void => void process.stderr.write(`image    ${note}\n`);
+  const onNote = (note: string): void => printNote(`image: ${note}`);
   // Ctrl-C first removes the unfinished image, and frees the cache for the next command.
   const digests = await withAbortSignal((signal) =>
     prepareImages({ platform: ownPlatform, folder, wanted, signal, onNote }).finally(

@@ -15,13 +15,13 @@ test("a file that replay or shrink has read is not replaced by their results", a
   await replay(join(folder, "run"));
   writeFileSync(join(replayed, "report.html"), "earlier");
   for (const input of [replayed, join(replayed, "plan.json")]) {
-    expect(await replay(input)).toMatchObject({ code: 1, stderr: expect.stringContaining(`${replayed}-2`) });
+    expect(await replay(input)).toMatchObject({ code: 1, stdout: expect.stringContaining(`${replayed}-2`) });
     expect(readFileSync(join(replayed, "report.html"), "utf8")).toBe("earlier");
   }
 
   const [given, plan] = [join(folder, "shrunk.json"), readFileSync(join(replayed, "plan.json"), "utf8")];
   writeFileSync(given, plan);
-  expect(await printedBy(() => run(["shrink", given, "--shrink-s=280"]))).toMatchObject({ code: 0 });
+  expect(await printedBy(() => run(["shrink", given, "--shrink-s=280"]))).toMatchObject({ code: 1 });
   expect(readFileSync(given, "utf8")).not.toBe(plan);
   expect(readFileSync(join(folder, "shrunk-before.json"), "utf8")).toBe(plan);
 });

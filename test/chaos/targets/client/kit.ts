@@ -1,9 +1,11 @@
 /*
  * Starts `faultline run` as a process, in a folder with the programs of programs.ts.
  */
+
 import { execFile } from "node:child_process";
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
+import { expect } from "vitest";
 import { builtProgram } from "../../../kit/build.ts";
 import { temporaryFolder } from "../../../kit/temporary-folder.ts";
 import { programs } from "./programs.ts";
@@ -26,7 +28,7 @@ export function start(options: readonly string[], command: readonly string[], en
     finish({
       code: error?.code ?? 0,
       stdout,
-      stderr: stderr.replace(/^(?:world|tested) .*\n/gm, "").replace(faultLine, ""),
+      stderr: stderr.replace(faultLine, ""),
       shownFaults: stderr.match(faultLine) ?? [],
     }),
   );
@@ -38,3 +40,6 @@ export function start(options: readonly string[], command: readonly string[], en
 export const oneMember = ["--members", "1", "--faults", "none"];
 export const oneSeed = [...oneMember, "--seed", "1"];
 export const once = `'${node}' once.mjs`;
+
+/** With --json, standard error has the words of the result. This one has no note, warning or error. */
+export const plainPass = expect.stringMatching(/^(?:(?:run|checked|tried|untested|report|) .*\n)+holds .*\n$/);

@@ -10,7 +10,7 @@ import { builtProgram } from "../../../kit/build.ts";
 import { temporaryFolder } from "../../../kit/temporary-folder.ts";
 import { waitUntil } from "../../../kit/wait-until.ts";
 import { isAlive } from "../../cluster/is-alive.ts";
-import { node, once, oneMember, oneSeed, start } from "./kit.ts";
+import { node, once, oneMember, oneSeed, plainPass, start } from "./kit.ts";
 
 test("a server behind a shell is killed and started again, its history holds, and no process is left", async () => {
   const options = [
@@ -28,7 +28,7 @@ test("a server behind a shell is killed and started again, its history holds, an
   ];
   const { ended, pids, cwd } = start(options, ["sh", "-c", `'${node}' server.mjs pids; true`]);
   const { code, stdout, stderr, shownFaults } = await ended;
-  expect({ code, stderr }).toEqual({ code: 0, stderr: "" });
+  expect({ code, stderr }).toEqual({ code: 0, stderr: plainPass });
   expect(shownFaults.join("")).toMatch(/instance 1 is killed and is down\n.*instance 1 starts again\n/s);
   const { verdict, faults } = JSON.parse(stdout);
   expect(verdict).toBe("holds");
@@ -69,13 +69,13 @@ test("no call goes to the company's proxy, and a command keeps its own exception
 test("a fault between the last call of a command and its end does not count", async () => {
   const isCompacted = `'${node}' '${builtProgram}' etcdctl get n --rev 1 2>&1 | grep compacted`;
   const options = [
-    ...["--members", "1", "--seed", "1", "--faults", "compact", "--faults-s", "200"],
+    ...["--members", "1", "--seed", "1", "--faults", "compact", "--faults-s", "200", "--verbose"],
     ...["--ready", "test -e called", "--beside", `until ${isCompacted}; do :; done; touch compacted`],
   ];
   const script = `${once}; touch called; until [ -e compacted ]; do sleep 0.1; done`;
   const { code, stdout } = await start(options, ["sh", "-c", script]).ended;
   expect(stdout).toMatch(
-    /, 0 faults\n.*fault compact: it began after the program's last call.*^problem +faults were requested.*^unknown /ms,
+    /, 0 faults → holds\n.*fault compact: it began after the program's last call.*^untested faults were requested.*^unknown /ms,
   );
   expect(code).toBe(1);
 });
@@ -126,9 +126,9 @@ test.each([
 });
 
 test("a command that can no longer be run after a seed has passed is no violation", async () => {
-  const options = [...oneMember, "--seeds", "2", "--then", "mkdir first || no-such-program"];
+  const options = [...oneMember, "--seeds", "2", "--verbose", "--then", "mkdir first || no-such-program"];
   const { code, stdout, stderr } = await start(options, [node, "once.mjs"]).ended;
-  expect(stdout).toMatch(/^holds .* seed 1 [^\n]*\n$/);
+  expect(stdout).toMatch(/^run .*\ntried .* seed 1 .* → holds\n$/);
   expect(stderr).toContain("--then cannot be run");
   expect(code).toBe(2);
 });

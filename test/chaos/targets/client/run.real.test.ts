@@ -31,7 +31,7 @@ test("gRPC calls pass the proxy, and the member list names the proxy", async () 
   const script = `ctl() { '${node}' '${builtProgram}' etcdctl "$@"; }; ctl lock name echo held && ctl member list | grep -F "$ETCD_ENDPOINTS"`;
   const { code, stdout, stderr } = await start([...oneMember, "--seed", "1"], ["sh", "-c", script]).ended;
   expect({ code, stderr }).toEqual({ code: 0, stderr: "" });
-  expect(stdout).toMatch(/^holds .* seed 1 on faultline/);
+  expect(stdout).toMatch(/^run +faultline .*, from seed 1\n.*^holds +1 run/ms);
 });
 
 test("a command that ends before its first fault has no verdict", async () => {
@@ -39,7 +39,7 @@ test("a command that ends before its first fault has no verdict", async () => {
   const options = ["--members", "1", "--seed", "1", "--faults", "criticalMoments"];
   const { code, stdout } = await start(options, [node, "-e", "fetch('{endpoint}/version')"]).ended;
   expect(stdout).toMatch(
-    /^problem +faults were requested, but no seed made one; the program must run longer\nunknown /m,
+    /^untested faults were requested, but no seed made one; the program must run longer\nreport .*\nunknown /m,
   );
   expect(code).toBe(1);
 });
@@ -66,7 +66,7 @@ test.each(["SIGINT", "SIGKILL"] as const)("no instance is left after %s", async 
   expect(child.signalCode ?? child.exitCode).toBe(signal === "SIGINT" ? 130 : signal);
   await waitUntil(() => !pids().some(isAlive), "the end of the instance");
   if (signal === "SIGKILL") return;
-  expect(stdout).toMatch(/^problem +the command was interrupted after 0 runs\nunknown /m);
+  expect(stdout).toMatch(/^untested the command was interrupted after 0 runs\nunknown /m);
   expect(readdirSync(join(cwd, "out"))).toEqual([]);
 });
 

@@ -5,7 +5,7 @@ import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { builtProgram } from "../../../kit/build.ts";
-import { node, once, oneSeed, start } from "./kit.ts";
+import { node, once, oneSeed, plainPass, start } from "./kit.ts";
 
 const etcdctl = `'${node}' '${builtProgram}' etcdctl`;
 const jsonLines = (text: string) =>
@@ -21,14 +21,14 @@ const aimed = [
 ];
 
 test("with --checks, a service that never registers again fails in the situation that lets its lease expire", async () => {
-  const { code, stdout, stderr } = await start([...aimed, "--checks", "all"], [node, "register.mjs"]).ended;
+  const { code, stdout } = await start([...aimed, "--checks", "all", "--verbose"], [node, "register.mjs"]).ended;
   expect(stdout).toMatch(
-    /^holds .* baseline run .*\nviolated .* situation holder-cut-off .*\nfaults .*\nreached +holder-cut-off\nviolated 2 runs, 1 failed: .*\nreport .*\n$/,
+    / baseline run [^\n]* → holds\n[^\n]* situation holder-cut-off [^\n]* → violated\n.*\ntried +situations: holder-cut-off\nviolated 2 runs, 1 failed: [^\n]*\n$/s,
   );
-  expect(stderr).toMatch(
+  expect(stdout).toMatch(
     /^failure +leased-key-lost: instance 1 lost "svc\/1".*with 1 fault:.*FAULTLINE_SEED=holder-cut-off /ms,
   );
-  const [, page = ""] = /^report +(.*)/m.exec(stderr) ?? [];
+  const [, page = ""] = /^report +(.*)/m.exec(stdout) ?? [];
   expect(readFileSync(page, "utf8")).toMatch(/<title>.* · situation holder-cut-off · /);
   expect(code).toBe(1);
 });
@@ -46,9 +46,9 @@ test("without --checks, that situation follows the seeds, and fails the command 
 test("with --checks, a server that ends with exit code 0 after a fault has failed", async () => {
   // The lost key would fail the run first if the server needed longer than --recover-s for its exit.
   const options = [...aimed, "--checks", "all", "--recover-s", "200"];
-  const { code, stderr } = await start(options, [node, "register.mjs", "ends"], { FAULTLINE_SEED: "holder-cut-off" })
+  const { code, stdout } = await start(options, [node, "register.mjs", "ends"], { FAULTLINE_SEED: "holder-cut-off" })
     .ended;
-  expect(stderr).toMatch(/^failure +instance 1 ended with exit code 0; .* give --restart/m);
+  expect(stdout).toMatch(/^failure +instance 1 ended with exit code 0; .* give --restart/m);
   expect(code).toBe(1);
 });
 
@@ -72,7 +72,7 @@ test("the set-up comes first, the faults wait for the restarted instances, and e
     ...["--then", `test -e {dir}/beside && echo $FAULTLINE_HTTP_PORTS | grep , && ${callsFirst}`],
   ];
   const { code, stdout, stderr } = await start(options, [node, "fails-once.mjs", "{http-port}"]).ended;
-  expect({ code, stderr }).toEqual({ code: 0, stderr: "" });
+  expect({ code, stderr }).toEqual({ code: 0, stderr: plainPass });
   const [{ run }] = jsonLines(stdout);
   const events = jsonLines(readFileSync(join(run, "history.jsonl"), "utf8"));
   const beforeFaults = events.slice(
@@ -107,8 +107,8 @@ test.each([
 
 test("a start that fails after a seed has passed is a failure with a report, and no wrong command line", async () => {
   const options = ["--members", "1", "--faults", "none", "--seeds", "2"];
-  const { code, stderr } = await start(options, ["sh", "-c", `mkdir lock && ${once}`]).ended;
-  expect(stderr).toMatch(/before its first call.*^Seed 2 .*^report /ms);
+  const { code, stdout } = await start(options, ["sh", "-c", `mkdir lock && ${once}`]).ended;
+  expect(stdout).toMatch(/before its first call.*^ +Seed 2 .*^report /ms);
   expect(code).toBe(1);
 });
 
@@ -126,19 +126,19 @@ test("other HTTP paths reach the member, and the member list of API v2 names the
 });
 
 test("a client that is cut off gets no answer to its pings", async () => {
-  const options = [...aimed, "--checks", "all", "--ignore", "leased-key-lost"];
+  const options = [...aimed, "--checks", "all", "--ignore", "leased-key-lost", "--verbose"];
   const { ended, cwd } = start(options, [node, "pings.mjs"], { FAULTLINE_SEED: "holder-cut-off" });
   expect(await ended).toMatchObject({
     stderr: "",
-    stdout: expect.stringMatching(/^holds .* situation holder-cut-off/m),
+    stdout: expect.stringMatching(/^tried .* situation holder-cut-off.* → holds$/m),
   });
   expect(existsSync(join(cwd, "silent"))).toBe(true);
 });
 
 test("shrinking does not take the failure of --then for that of an instance", async () => {
   const options = ["--members", "1", "--seed", "1", "--faults", "lostReply", "--server", "--then", "false"];
-  const { stderr } = await start([...options, "--faults-s", "5"], [node, "gives-up.mjs"]).ended;
-  expect(stderr).toMatch(/\n\nfailure +instance 1 ended with exit code 5.*1 fault/s);
+  const { stdout } = await start([...options, "--faults-s", "5"], [node, "gives-up.mjs"]).ended;
+  expect(stdout).toMatch(/\n\nfailure +instance 1 ended with exit code 5.*1 fault/s);
 });
 
 test("--jobs runs seeds at the same time, and leaves no logs", async () => {

@@ -45,7 +45,8 @@ test("a plan of a release without the field has run on x86-64", () => {
 });
 
 test("a replay names the processor as the only reason for another digest", async () => {
-  const { code, stderr } = await faultline("replay", (await foreignPlan()).path);
+  const { code, ...printed } = await faultline("replay", (await foreignPlan()).path);
+  const stderr = printed.stderr + printed.stdout;
   expect(code).toBe(0);
   expect(stderr).toContain(`a run that holds confirms no fix; replay it on ${other.text}`);
   expect(stderr).toMatch(new RegExp(`has digest 0, this one \\w+: ${change};`));
@@ -63,7 +64,9 @@ test.for([
 test("the result of a search warns of a known failure that holds here", async () => {
   const { target, known } = await foreignPlan();
   const flags = ["--known", known, "--seeds", "1", "--jobs", "1", "--out", temporaryFolder()];
-  expect((await faultline("sim", "--target", target, ...flags)).stderr).toMatch(new RegExp(`warning .*bug.*${change}`));
+  expect((await faultline("sim", "--target", target, ...flags)).stdout).toMatch(
+    new RegExp(`untested .*bug.*${change}`),
+  );
 });
 
 test("a compose file cannot ask for the other platform", async () => {
@@ -77,7 +80,7 @@ test("a command for the other processor gets no verdict", async () => {
   program.writeUInt16LE(other.elf, 18);
   writeFileSync(join(target, "singleton_driver_write"), program);
   const printed = await faultline("sim", "--target", target, "--jobs", "1", "--out", temporaryFolder());
-  expect(printed.stderr).toMatch(new RegExp(`unknown .* no program for Linux on ${own.text}; build it for`));
+  expect(printed.stdout).toMatch(new RegExp(`^ +.* no program for Linux on ${own.text}; build it for`, "m"));
 });
 
 test.for(["crash", "test"])("faultline %s names the processor for a program of the other one", (command) => {

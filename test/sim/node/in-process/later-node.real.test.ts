@@ -96,6 +96,6 @@ test("a command that needs none of the changed parts runs", () => {
   const change = Object.values(changes).map((each) => `{ ${each} }`);
   expect(faultlineAfter(change.join("\n"), "sim", "steady", "--seed", "1")).toMatchObject({
     status: 0,
-    stderr: expect.stringContaining("holds"),
+    stdout: expect.stringContaining("holds"),
   });
 });

@@ -80,13 +80,13 @@ describe.skipIf(whyNotNative())("the command continues with native guests", () =
     const sim = `faultline sim --target ${needing("node=child,mode=unsynced")} --no-shrink --known known`;
     const output = expectExit(cwd, `${sim} --seeds 1..2 --jobs 2 --shard 1/1 --out out`, 1, /write was lost/);
     expect(output.split(fallback)).toHaveLength(2);
-    const [, repeat = "", report = ""] = /^\s*repeat +(.*)$[\s\S]*?^\s*page +(.*)$/m.exec(output) ?? [];
+    const [, repeat = "", report = ""] = /^\s*repeat +(.*)$[\s\S]*?^report +(.*)$/m.exec(output) ?? [];
     const { digest } = JSON.parse(readFileSync(join(cwd, report, "../verdict.json"), "utf8"));
     const directory = join(report, "..");
     expect(repeat).toMatch(/^faultline sim .* --guest native$/);
     for (const line of [repeat, `faultline replay ${directory}`])
       expect(expectExit(cwd, `${line} --json`, 1, new RegExp(`"digest":"${digest}"`))).not.toMatch(fallback);
-    expect(expectExit(cwd, `faultline shrink ${directory} --shrink-runs 3`, 0, /write was lost/)).not.toMatch(fallback);
+    expect(expectExit(cwd, `faultline shrink ${directory} --shrink-runs 3`, 1, /write was lost/)).not.toMatch(fallback);
     expect(readdirSync(join(cwd, "known"))).not.toEqual([]);
     expectExit(cwd, `${sim} steady`, 1, /write was lost/);
     expect(readFileSync(join(cwd, "out/shard-1-of-1.json"), "utf8")).toContain("--guest native");

@@ -23,7 +23,7 @@ const silence = at(500).silenceConnections("n2", { connection: 0 });
 
 test("a node that never gives up a silent connection makes no progress, and one with a timeout does", async () => {
   const run = await runOf("mode=deaf", [silence]);
-  expect(run.failure).toMatch(/violated progress.*an open connection from front \(n2\) to keeper \(n1\) falls silent/s);
+  expect(run.failure).toMatch(/violates progress.*an open connection from front \(n2\) to keeper \(n1\) falls silent/s);
   const overrun = { rule: "no-progress", limitMs: 9, waitedMs: 90, attempts: 1, hasRecovered: true, slowCallMs: 90 };
   const advice = withOverrun(run, overrun).checks.flatMap(({ violations }) => violations.map((it) => it.limitRemedy));
   expect(advice, "a late recovery is no matter of callMs").toContainEqual(expect.stringContaining("limits.silenceMs"));

@@ -25,7 +25,7 @@ test.each([
   ["ticks", "violated", /n1 exceeds the budget .*nextTick/],
   ["frames", "violated", /n1 exceeds the budget/],
   ["output", "violated", /n1 exceeds the budget .*"again"/],
-  ["loop", "unknown", /n1 computes for 10 s.*debug +(npx )?faultline replay \S+\/plan.json --debug/s],
+  ["loop", "unknown", /n1 computes for 10 s.*for a debugger, run: (npx )?faultline replay \S+\/plan.json --debug/s],
   ["handler", "unknown", /n1 computes for 10 s/],
 ])("the mode %s is %s", expectVerdict);
 
@@ -37,11 +37,11 @@ test("runScenario finds and shrinks the stale read of a Raft", async () => {
 test("a search shrinks a result of a wrong type, and its plan replays", () => {
   const cwd = temporaryFolder();
   const search = ["sim", "--target", `${file}:mode=late-number`, "--search-runs", "1", "--drills", "0", "--out", "out"];
-  expectExit(cwd, [commandFile, ...search], 1, /violated result-types.*shrunk +from \d+ to \d parts/s);
+  expectExit(cwd, [commandFile, ...search], 1, /violates result-types.*shrunk +from \d+ to \d parts/s);
   const [shrunk = ""] = readdirSync(cwd, { recursive: true, encoding: "utf8" }).filter((it) =>
     it.endsWith("shrunk.json"),
   );
-  expectExit(cwd, [commandFile, "replay", shrunk], 1, /violated result-types.*it returned 7/);
+  expectExit(cwd, [commandFile, "replay", shrunk], 1, /violates result-types.*it returned 7/);
 });
 
 test("a replay names a changed file that a node has loaded by a computed name", () => {

@@ -35,6 +35,6 @@ test.each([true, false])(
     onTestFinished(() => void beginSecrets());
     const options = { members: 1, shrink, out: temporaryOut() };
     await expect(simulateIn(environment, options, program)).rejects.toThrow("a real bug");
-    expect(printed).toEqual([expect.stringMatching(/seed 1 fails.*a real bug with \*{3}\nrepeat {2}again 1\n/)]);
+    expect(printed).toEqual([expect.stringMatching(/seed 1 fails.*a real bug with \*{3}\nrepeat {3}again 1\n/)]);
   },
 );

@@ -98,7 +98,7 @@ test.each<[string, Program, ProgramFault]>([
 
 test("no run without faults excuses the renewals of an expired lease", async () => {
   const { message } = await failureOf({ ...options, faults: [away(500, 200)] }, running(lateRenewals));
-  expect(message).toMatch(/^expired-lease-renewed: p1 /);
+  expect(message).toMatch(/^failure {2}expired-lease-renewed: p1 /);
 });
 
 test("a watch that ends by design does not hide the lost watch of another instance", async () => {
@@ -107,7 +107,7 @@ test("a watch that ends by design does not hide the lost watch of another instan
     { ...options, faults: [away(3_000, 2_000), late] },
     running(waits(1), follower("stops")),
   );
-  expect(message).toMatch(/^watch-lost: p2 /);
+  expect(message).toMatch(/^failure {2}watch-lost: p2 /);
 });
 
 test("the run for the comparison does not make the faults that the program injects", async () => {
@@ -117,7 +117,7 @@ test("the run for the comparison does not make the faults that the program injec
       setTimeout(() => simulation.inject({ fault: "disconnect", client: "p1" }, { forMs: 2_000 }), 3_000);
       return running(service)(simulation, undefined);
     };
-  expect((await failureOf(options, injecting(follower("stops")))).message).toMatch(/^watch-lost: p1 /);
+  expect((await failureOf(options, injecting(follower("stops")))).message).toMatch(/^failure {2}watch-lost: p1 /);
   expect(await simulate(options, injecting(waits(1)))).toMatchObject([{ verdict: "holds" }]);
 });
 

@@ -16,7 +16,7 @@ describe("simulated", () => {
     const seeds = Array.from({ length: 100 }, (_none, position) => first + position);
     for (const program of [election({ isFenced: false }), cache({ reloads: false })]) {
       const failure = await failureOf({ seeds, faults: "all" }, program);
-      expect(failure.message).toMatch(/^(?:\w+ wrote revision|unfenced-write: |the cache misses)/);
+      expect(failure.message).toMatch(/^failure {2}(?:\w+ wrote revision|unfenced-write: |the cache misses)/);
       expect(stepsOf(failure).length).toBeLessThanOrEqual(10);
     }
   });

@@ -12,7 +12,7 @@ test("a violated check fails a program that asserts nothing", async () => {
     await new Etcd3(connect()).put("key").value("value");
     await sleep(2_000);
   });
-  expect(message).toMatch(/^the check \w+ is violated: .*a bit of a stored value of n1 flips/s);
+  expect(message).toMatch(/^failure {2}the check \w+ is violated: .*a bit of a stored value of n1 flips/s);
 });
 
 test("the steps name the line of each call", async () => {
@@ -33,7 +33,9 @@ test("a failure that does not repeat names the state of the program", async () =
 
 test("a report that cannot be written does not hide the failure", async () => {
   const { message } = await failureOf({ out: import.meta.filename }, () => Promise.reject(undefined));
-  expect(message).toMatch(/^the program threw undefined\n.*without any fault.*report {2}not written: ENOTDIR/s);
+  expect(message).toMatch(
+    /^failure {2}the program threw undefined\n.*without any fault.*report {3}not written: ENOTDIR/s,
+  );
 });
 
 test("a simulation whose program ends before its first fault has no verdict", async () => {
@@ -65,7 +67,7 @@ test.each([2, 4])("an abort in run %i, during shrinking, leaves the smallest fai
   });
   expect(printed.slice(0, 2)).toEqual([0, 1]);
   expect(write.mock.calls[0]?.[0]).toMatch(
-    /a real bug\nrepeat {2}FAULTLINE_SEED=1 npx vitest run \S+failure.test.ts -t /,
+    /a real bug\nrepeat {3}FAULTLINE_SEED=1 npx vitest run \S+failure.test.ts -t /,
   );
   expect(failure).toMatchObject({ seed: 1, cause: new Error("a real bug"), report: expect.stringMatching(/html$/) });
   expect(failure.message).toContain("Seed 1 fails");

@@ -60,7 +60,7 @@ test("a program loses the reply to a named call, and the failure names the momen
     const { kvs } = await etcd.getAll().exec();
     throw new Error(`versions ${kvs.map(({ version }) => version)}`);
   });
-  expect(failure.message).toMatch(/^versions 1,2\n/);
+  expect(failure.message).toMatch(/^failure {2}versions 1,2\n/);
   expect(stepsOf(failure)).toContainEqual(
     expect.stringMatching(/app loses its next reply, just before the reply to app's put/),
   );

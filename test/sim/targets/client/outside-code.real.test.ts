@@ -97,7 +97,7 @@ test("simulations that are open at once have the runs that each has alone, also 
   const failing = failureOf(one, () => Promise.reject(new Error("broken")));
   const [failure, ...together] = await Promise.all([failing, outcomesOf([1, 2]), outcomesOf([3, 1])]);
   expect(together).toEqual(alone);
-  expect(failure.message).toMatch(/^broken/);
+  expect(failure.message).toMatch(/^failure {2}broken/);
 });
 
 test("a simulation inside a program is refused", async () => {

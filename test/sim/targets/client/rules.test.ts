@@ -48,7 +48,7 @@ test.each(buggy.slice(0, repetitions({ short: 6, full: buggy.length })))(
   "%s is found in the situation %s, with evidence of the instance that it names",
   async (rule, situation, program) => {
     const { message, faults } = await failureOf(checked, program);
-    const [, instance] = new RegExp(`^${rule}: (p\\d) .*\nusual repair: `).exec(message) ?? [];
+    const [, instance] = new RegExp(`^failure  ${rule}: (p\\d) .*\n +usual repair: `).exec(message) ?? [];
     expect(message).toMatch(new RegExp(`^ +[\\d.]+ s >(?:call|watch) +${instance}: `, "m"));
     expect(message).toMatch(new RegExp(`FAULTLINE_SEED=${situation} `));
     expect(faults.length).toBeLessThanOrEqual(3);
@@ -102,7 +102,7 @@ test("a recovery that fails only after a compaction holds in each situation, and
   expect(await reachedBy()).toEqual(["calm", "members-down+watcher-away"]);
   vi.stubEnv("FAULTLINE_SEED", "watcher-away+members-down");
   const { message, faults } = await failureOf(checked, program);
-  expect(message).toMatch(/^watch-lost: .*The situation watcher-away\+members-down fails with 3 faults/s);
+  expect(message).toMatch(/^failure {2}watch-lost: .*The situation watcher-away\+members-down fails with 3 faults/s);
   const [away, , down] = faults;
   expect(faults.map(({ fault }) => fault.fault)).toEqual(["disconnect", "compact", "killAll"]);
   expect((away?.atMs ?? 0) + (away?.forMs ?? Number.POSITIVE_INFINITY)).toBeLessThan(down?.atMs ?? 0);
@@ -117,7 +117,7 @@ test("a watch meets a compaction without a writer, and a program that watches al
       await sleep(600_000);
     });
   expect((await failureOf(options, watching("config/"))).message).toMatch(
-    /^watch-lost: .*FAULTLINE_SEED=watcher-away /s,
+    /^failure {2}watch-lost: .*FAULTLINE_SEED=watcher-away /s,
   );
   const [calm] = await simulate({ ...options, ignore: ["cut-off-with-member"] }, watching(""));
   expect(calm?.leftOut).toContainEqual(expect.objectContaining({ situation: "watcher-away" }));
@@ -168,7 +168,7 @@ test("the name of a situation repeats its failure, and so do the faults of the e
       simulation.sleep(70_000).then(simulation.heal),
     ]);
   const planned = await failureOf({ ...checked, ignore: ["situations"], seeds: [seed], faults }, longer);
-  expect(planned.message).toMatch(/^leased-key-lost: p1 /);
+  expect(planned.message).toMatch(/^failure {2}leased-key-lost: p1 /);
   vi.stubEnv("FAULTLINE_SEED", "holder-cut-off");
   onTestFinished(() => void vi.unstubAllEnvs());
   expect(withoutPath(await failureOf(checked, program))).toBe(withoutPath(first));
@@ -187,7 +187,9 @@ const afterLongCut =
 
 test("without the option checks, a broken rule fails the run too, unless it is ignored", async () => {
   const [program, options] = [afterLongCut(() => {}), { faults: longCut, progress: false, shrink: false } as const];
-  await expect(simulate({ ...options, out: temporaryOut() }, program)).rejects.toThrow(/^leased-key-lost: p1 /);
+  await expect(simulate({ ...options, out: temporaryOut() }, program)).rejects.toThrow(
+    /^failure {2}leased-key-lost: p1 /,
+  );
   expect(await simulate({ ...options, ignore: ["leased-key-lost"] }, program)).toMatchObject([{ verdict: "holds" }]);
 });
 

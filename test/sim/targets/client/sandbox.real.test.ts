@@ -44,7 +44,7 @@ test.each<[string, Program]>([
     [process.listeners("uncaughtException"), process.listeners("unhandledRejection")],
   ];
   const before = state();
-  expect((await failureOf(one, program)).message).toMatch(/^in the background/);
+  expect((await failureOf(one, program)).message).toMatch(/^failure {2}in the background/);
   expect(state()).toEqual(before);
 });
 
@@ -79,7 +79,7 @@ test.each<[string, (again: () => void) => unknown]>([
   const { message } = await failureOf({ ...one, limitMs: 300 }, async () => {
     for (;;) await new Promise<void>(wait);
   });
-  expect(message).toMatch(/^the program did not end within 300 ms; .* raise limitMs/);
+  expect(message).toMatch(/^failure {2}the program did not end within 300 ms; .* raise limitMs/);
 });
 
 test("a loop that polls the clock is named with its place", async () => {

@@ -16,7 +16,9 @@ test("an election without a fence is caught (and explained)", async () => {
   const failure = await failureOf(options, election({ isFenced: false }));
   const { message, seed, faults, report = "" } = failure;
   expect(failure.cause).toBeInstanceOf(StaleLeader);
-  expect(message).toMatch(/^\w+ wrote revision \d+ after .*The shortest plan found .*\nrepeat .*\nreport .*html$/s);
+  expect(message).toMatch(
+    /^failure {2}\w+ wrote revision \d+ after .*The shortest plan found .*\nrepeat .*\nreport .*html$/s,
+  );
   expect(message).toContain(
     String.raw`searches.long.test.ts -t 'an election without a fence is caught \(and explained\)'`,
   );
@@ -39,7 +41,9 @@ test("an election without a fence is caught (and explained)", async () => {
 
 test("a cache that misses a compacted watch is caught, and one that reloads survives the same faults", async () => {
   const failure = await failureOf({ seeds: 100, faults: "all" }, cache({ reloads: false }));
-  expect(failure.message).toMatch(/^the cache misses jobs.*an operator compacts.*canceled: compacted at revision/s);
+  expect(failure.message).toMatch(
+    /^failure {2}the cache misses jobs.*an operator compacts.*canceled: compacted at revision/s,
+  );
   expect(stepsOf(failure).length).toBeLessThanOrEqual(10);
   const [run] = await simulate({ seeds: [failure.seed], faults: failure.faults }, cache({ reloads: true }));
   expect(run?.result, "compacted watches").toBeGreaterThan(0);

@@ -66,12 +66,12 @@ test("an invariant fails in the moment in which it is broken, also if that lasts
     setTimeout(() => leaders--, 700);
     await sleep(5_000);
   });
-  expect(message).toMatch(/^the invariant "at most one leader" does not hold\n.*0\.700 s {2}error/s);
+  expect(message).toMatch(/^failure {2}the invariant "at most one leader" does not hold\n.*0\.700 s {2}error/s);
 });
 
 test("an invariant is also checked when the program returns", async () => {
   const { message } = await failureOf(one, ({ invariant }) => invariant("sum", () => expect(1 + 1).toBe(3)));
-  expect(message).toMatch(/^expected 2 to be 3/);
+  expect(message).toMatch(/^failure {2}expected 2 to be 3/);
 });
 
 const [zip, unzip, brotli, unbrotli] = [
@@ -110,7 +110,9 @@ test("a retry without a pause is a failure with its fault, seed and report", asy
       await sleep(200);
     }
   });
-  expect(failure.message).toMatch(/^the program read the clock .*has 1 fault of .*app loses its connections/s);
+  expect(failure.message).toMatch(
+    /^failure {2}the program read the clock .*has 1 fault of .*app loses its connections/s,
+  );
   expect(failure.report).toBeDefined();
 });
 

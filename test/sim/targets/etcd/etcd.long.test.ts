@@ -37,8 +37,8 @@ describe.skipIf(noGo !== undefined)(`etcd 3.5.2${noGo === undefined ? "" : `: ${
 
   test("the kept plan of its bug 14685 fails, and its report has the member's log", async () => {
     const [plan, out] = [join(import.meta.dirname, "../../../real-bugs/simulated/14685.json"), temporaryFolder()];
-    const { code, stderr } = await printedBy(() => run(["replay", plan, "--out", out]));
-    expect([code, stderr]).toEqual([1, expect.stringMatching(/revision-without-author.*tested +etcd 3\.5\.2/s)]);
+    const { code, stdout } = await printedBy(() => run(["replay", plan, "--out", out]));
+    expect([code, stdout]).toEqual([1, expect.stringMatching(/^run +etcd 3\.5\.2.*revision-without-author/s)]);
     const directory = join(out, "combined-1705-etcd-3.5.2-replay");
     expect(readFileSync(join(directory, "members/n1.log"), "utf8")).toContain('"msg":"defragmenting"');
     expect(existsSync(join(directory, "report.html"))).toBe(true);

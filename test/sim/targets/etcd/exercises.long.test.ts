@@ -84,8 +84,8 @@ describe.skipIf(noGo !== undefined)(`exercises in virtual time${noGo === undefin
     const out = temporaryFolder();
     const file = join(out, "plan.json");
     writeFileSync(file, serialisePlan(await planOn("3.5.17", { during: ["records"], after: ["leases", "keys"] })));
-    const { code, stderr } = await printedBy(() => run(["replay", file, "--no-shrink", "--out", out]));
-    expect([code, stderr]).toEqual([1, expect.stringContaining("refused-write-applied")]);
+    const { code, stdout } = await printedBy(() => run(["replay", file, "--no-shrink", "--out", out]));
+    expect([code, stdout]).toEqual([1, expect.stringContaining("refused-write-applied")]);
     const directory = join(out, "puts-1-etcd-3.5.17-replay");
     await printedBy(() => run(["shrink", directory, "--shrink-runs", "6"]));
     const { plan } = readPlanFile(join(directory, "shrunk.json"));

@@ -62,7 +62,7 @@ test("the shrinking and the drill of a run are told only for the cause that they
   const drill = { attempts: 1, isShown: true, directory: "drill", skipped: [] };
   const summary = { ...summaryOf(run), drill, shrinking: { parts: 1, partsBefore: 9 } };
   const told = causesOf([{ summary, directory: "out" }]).map((cause) =>
-    shown(linesOfCause(cause)).flatMap((line) => /^ {2}(shrunk|drill)/.exec(line)?.[1] ?? []),
+    shown(linesOfCause(cause)).flatMap((line) => /^note .*?(shrunk|drill)/.exec(line)?.[1] ?? []),
   );
   expect(told).toEqual([["drill", "shrunk"], []]);
 });

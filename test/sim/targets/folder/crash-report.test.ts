@@ -82,7 +82,7 @@ function runWith(rule?: string, complaint = "a", trigger: Trigger = "after a kil
 function damageOf(verdict: VerdictWord, failed: JudgedRun[], excused: JudgedRun[] = []): string[] {
   const excuses = new Map(excused.map((run) => [run, ""]));
   const lines = linesOfDamage({ verdict, failed, excuses }, (path) => path.replace("/home/ada", "~"));
-  return lines.filter((line) => line.startsWith("damage")).map((line) => line.replace(/.*(?:: | {3})/, ""));
+  return lines.filter((line) => line.startsWith("impact   damaged")).map((line) => line.replace(/.*(?:: | {3})/, ""));
 }
 
 test("a line of damage names each file once, with its worst harm", () => {

@@ -25,7 +25,7 @@ describe.skipIf(lack)(`faultline crash${lack ? ` (${lack})` : ""}`, () => {
   test.each<[script: string, flags: string[], status: number, shows: RegExp]>([
     ["date +%s%N >t && sync t && mv t a", [], 0, /^holds/m],
     ["sed -i s/o/x/ a && sed -i s/l/y/ a", onlyKills, 0, /^holds/m],
-    ["gzip a b", [], 1, /disk error: none found\ndamage +only after a power loss: a, b$/m],
+    ["gzip a b", [], 1, /disk error: none found\nimpact +damaged only after a power loss: a, b$/m],
     ["echo newer >t; mv t a", [], 1, /after a disk error, a has 0 bytes .* exits with 0/],
     ["echo new >a; true", noPowerLoss, 1, /^damage .* error: a$/m],
     ["echo new >t && mv t a; true", noPowerLoss, 1, /^damage .* error: a \(only a false success\)$/m],
@@ -36,7 +36,7 @@ describe.skipIf(lack)(`faultline crash${lack ? ` (${lack})` : ""}`, () => {
     ["echo 'Go on? [y/n]'; read answer", [], 2, /no input and no terminal/],
     ["mv a w; x=$(sort w); rm w; echo $x >out", onlyKills, 1, /file-damaged: a, after a kill/],
     ["x=$(cat a); : >a; echo $x >a.1", onlyKills, 1, /file-damaged: a, after a kill/],
-    ["set -e; mv a a.1; echo head >a; gzip a.1", [], 1, /none found\ndamage +only after a power loss: a$/m],
+    ["set -e; mv a a.1; echo head >a; gzip a.1", [], 1, /none found\nimpact +damaged only after a power loss: a$/m],
     ["for f in a b; do mv $f t; sed s/o/x/ t >$f; rm t; done", onlyKills, 0, /^holds/m],
     ["tar cf x.tar a; rm a; gzip x.tar", onlyKills, 0, /^holds/m],
     ["set -e; date +%s%N >t; echo end >>t || true; mv t a", noPowerLoss, 1, /file-damaged: a, after a disk error/],
@@ -70,7 +70,7 @@ describe.skipIf(lack)(`faultline crash${lack ? ` (${lack})` : ""}`, () => {
     ["set -e; echo new >t; sync t; mv a a.old; mv t a; sync .; rm a.old", [], 0, /^excused .*only a backup/m],
     ["echo new >t && sync t && mv t a || { echo new >u && mv u a; }", [], 1, /file-damaged: a, after a power loss/],
     ["save() { date +%s%N >t && sync t && mv t a; }; save || { sleep 11; save; }", [], 0, /^holds/m],
-    ["set -e; echo $(cat a | wc -l) $(date +%F) >t; mv t a", noPowerLoss, 1, /^damage +undecided/m],
+    ["set -e; echo $(cat a | wc -l) $(date +%F) >t; mv t a", noPowerLoss, 1, /^impact +damaged files: undecided/m],
     [`perl -e'open I, $ARGV[0]; print <I>, 1' a >t && mv t a`, noPowerLoss, 1, /file-damaged: a, after a disk error/],
     ["sleep 1000", [], 2, /input or for the network/],
   ])("%s with %j", (script, flags, status, shows) => {

@@ -62,7 +62,7 @@ describe.skipIf(lack)(`faultline crash${lack ? ` (${lack})` : ""}`, () => {
     const script = "echo new >b || kill -SEGV $$; mv b a";
     const flags = ["--except", "kill+powerLoss+fullDisk"];
     const { text } = crashIn(temporaryFolder({ a: "old\n" }), [...flags, "--", "sh", "-c", script]);
-    expect(text).toMatch(/^failure +a process crashed\n +violated no-process-crash: sh crashed at \d+ ms \(SIGSEGV\)/m);
+    expect(text).toMatch(/^failure +a process crashed\n +violates no-process-crash: sh crashed at \d+ ms \(SIGSEGV\)/m);
     // A failure signature keeps the released name of its check.
     expect(text.replace(/^ +cause .*/gm, "")).not.toMatch(/member|driver/);
   });
@@ -93,7 +93,7 @@ describe.skipIf(lack)(`faultline crash${lack ? ` (${lack})` : ""}`, () => {
     const script = facts.map((fact) => `[ ${fact} ]`).join(";");
     expect(crashIn(folder, ["--date", "2031-05-06", "--out", "o", "--", "sh", "-exc", script])).toEqual({
       status: 1,
-      text: expect.stringContaining("unknown  commands: the command changes no file"),
+      text: expect.stringContaining("         commands: the command changes no file"),
     });
   });
 

@@ -22,16 +22,16 @@ describe.skipIf(lack)(`git${lack ? ` (${lack})` : ""}`, () => {
   test("loses its history in a power loss, and a replay writes out the damage", async () => {
     const out = temporaryFolder({});
     const found = await faultline("sim", "--target", target, "--no-keep-going", "--jobs", "1", "--out", out);
-    expect([found.stderr, found.code]).toEqual([
+    expect([found.stdout, found.code]).toEqual([
       expect.stringMatching(/objects\/\S+ loses the new bytes 0-\d+.*, because no fsync/),
       1,
     ]);
-    const plan = `${/\S+shrunk\.json/.exec(found.stderr)}`;
+    const plan = `${/\S+shrunk\.json/.exec(found.stdout)}`;
     const page = readFileSync(join(plan, "../report.html"), "utf8");
-    expect(`${found.stderr}${page}`.match(/: 0 calls|version unknown|id="latency"|<dt>calls/g)).toBeNull();
+    expect(`${found.stdout}${page}`.match(/: 0 calls|version unknown|id="latency"|<dt>calls/g)).toBeNull();
     const replayed = await faultline("replay", plan, "--out", out);
-    expect([replayed.stderr, replayed.code]).toEqual([
-      expect.stringContaining(`digest   ${JSON.parse(readFileSync(plan, "utf8")).digest}`),
+    expect([replayed.stdout, replayed.code]).toEqual([
+      expect.stringContaining(`digest ${JSON.parse(readFileSync(plan, "utf8")).digest}`),
       1,
     ]);
     await faultline("replay", plan, "--files", join(out, "damaged"));

@@ -37,8 +37,8 @@ test.skipIf(lack)("each signature has its own directories, for its first three r
   // With --verify, each crash gets a run, also if its failure is already known.
   const flags = ["--verify", "--jobs", "1", "--drills", "0", "--no-shrink", "--out", "out"];
   const words = [builtProgram, "sim", "--target", `${folder}:except=failedWrite+failedSync+fullDisk`, ...flags];
-  const { status, stderr } = spawnSync(process.execPath, words, { cwd, encoding: "utf8" });
-  expect([status, stderr]).toEqual([1, expect.stringContaining(`prints: ${complaint}`)]);
+  const { status, stdout } = spawnSync(process.execPath, words, { cwd, encoding: "utf8" });
+  expect([status, stdout]).toEqual([1, expect.stringContaining(`prints: ${complaint}`)]);
   const faults = readdirSync(join(cwd, "out"))
     .filter((name) => name.startsWith("folder-faults"))
     .map((name) => /"by": ?"(\w+)"/.exec(readFileSync(join(cwd, "out", name, "plan.json"), "utf8"))?.[1]);

@@ -438,7 +438,7 @@ test("a result shows five distinct excused failures, with assertions first", () 
   expect(shown(linesOfExcusedFailures({ excusedFailures }))).toEqual([
     "excused  in 1 run, a: assert 404",
     "excused  in 2 runs, a: assert 503",
-    "  repeat   faultline replay x",
+    "repeat   faultline replay x",
     "excused  in 1 run, a: EOF",
     "excused  in 1 run, a: closed",
     "excused  in 1 run, a: late",

@@ -16,7 +16,7 @@ const lack = whyNotNative() ?? whyNoImages();
 describe.skipIf(lack)(`faultline test${lack ? ` (${lack})` : ""}`, { timeout: 1_200_000 }, () => {
   test("holds on a correct shop, and counts the interrupted runs", () => {
     expect(inShop("--", "./tests", "user", "coin", "session", "error")).toEqual(
-      ending(0, /^suite +interrupted in \d+ runs/m),
+      ending(0, /^excused +the suite was interrupted in \d+ runs/m),
     );
   });
 

@@ -44,16 +44,16 @@ describe.skipIf(noGo)(`with Go${noGo ? ` (${noGo})` : ""}`, { timeout: buildMsMa
   });
 
   test("the correct server holds", async () => {
-    const { code, stderr } = await faultline(["sim", "--seeds", "6", "--jobs", "1", "--target", file]);
-    expect([code, stderr]).toEqual([0, expect.stringMatching(/^holds +6 runs, 0 failed,/m)]);
+    const { code, stdout } = await faultline(["sim", "--seeds", "6", "--jobs", "1", "--target", file]);
+    expect([code, stdout]).toEqual([0, expect.stringMatching(/^holds +6 runs, in/m)]);
   });
 
   test("a server that never syncs loses writes, and its shrunk plan replays with its goroutines", async () => {
     const out = temporaryFolder();
     const flags = ["--seeds", "6", "--jobs", "1", "--shrink-runs", "5", "--drills", "0", "--out", out];
-    const { code, stderr } = await faultline(["sim", ...flags, "--target", `${file}:server=no-sync`]);
-    expect([code, stderr]).toEqual([1, expect.stringContaining("lost")]);
-    const directory = /page +(\S+)\/report\.html/.exec(stderr)?.[1] ?? "";
+    const { code, stdout } = await faultline(["sim", ...flags, "--target", `${file}:server=no-sync`]);
+    expect([code, stdout]).toEqual([1, expect.stringContaining("lost")]);
+    const directory = /report +(\S+)\/report\.html/.exec(stdout)?.[1] ?? "";
     expect(readFileSync(join(directory, "members/n1.log"), "utf8")).toContain("serving");
     const stopped = await faultline([
       "replay",
@@ -83,8 +83,8 @@ describe.skipIf(noGo)(`with Go${noGo ? ` (${noGo})` : ""}`, { timeout: buildMsMa
   test("a deadlock is shrunk, and its page and its report show the blocked goroutines", async () => {
     const out = temporaryFolder();
     const flags = ["--search-runs", "1", "--jobs", "1", "--shrink-runs", "12", "--drills", "0", "--out", out];
-    const { stderr } = await faultline(["sim", ...flags, "--target", `${file}:server=deadlock`]);
-    const directory = /^ {2}page +(\S+)\/report\.html/m.exec(stderr)?.[1] ?? expect.unreachable(stderr);
+    const { stdout } = await faultline(["sim", ...flags, "--target", `${file}:server=deadlock`]);
+    const directory = /^report +(\S+)\/report\.html/m.exec(stdout)?.[1] ?? expect.unreachable(stdout);
     const blocked = /n1: \d+ blocked, \d+ idle.*\[sync\.Mutex\.Lock\].*main\.answer +\S*main\.go:\d+/s;
     expect(readFileSync(join(directory, "report.html"), "utf8")).toMatch(blocked);
     const report = readFileSync(join(directory, "report.md"), "utf8");

@@ -35,7 +35,7 @@ describe.skipIf(whyNot)(whyNot ?? "servers on emulated hosts", { timeout: labMsM
     expect(init).toMatchObject({ code: 0, stderr: "", stdout: expect.stringContaining("needs no user") });
     expect(init.stdout).not.toContain("initial-cluster");
     for (const name of Object.values(files)) {
-      expect(init.stdout).toContain(`needs    ${name}`);
+      expect(init.stdout).toContain(`the drill needs ${name}`);
       copyFileSync(join(labFolder, name), join(folder, name));
     }
 

@@ -56,6 +56,6 @@ describe.for(["alone", "beside a busy loop"])("%s", (load) => {
   // The whole run need not hold: a paused leader can revoke renewed leases (scenarios/verdict/signature/etcd-bugs.ts).
   test("a pause of the leader keeps the quorum", async () => {
     const { stderr, failed } = await (await drill(`${leader}; ${pauseOf("$leader")}`, { "keep-quorum": true })).ended;
-    expect(failed, stderr).toEqual(stderr.includes("violated leases (lease-early)") ? ["leases violated"] : []);
+    expect(failed, stderr).toEqual(stderr.includes("violates leases (lease-early)") ? ["leases violated"] : []);
   });
 });

@@ -94,7 +94,7 @@ test("--force-new-cluster on one member loses the writes that the others have ac
   const settings = { "command-timeout": 3 };
   const { code, stderr, failed } = await (await drill(script, settings)).ended;
   expect(failed, stderr).toEqual(expect.arrayContaining(["linearizable violated", "durable violated"]));
-  expect(stderr).toMatch(/^lost +at least \d+ acknowledged write/m);
+  expect(stderr).toMatch(/^impact +lost writes: at least \d+ acknowledged write/m);
   expect(code).toBe(1);
 });
 
@@ -104,7 +104,7 @@ test("a failed command, a failed steady and a node that stays down each violate 
     .ended;
   expect({ code, failed }, stderr).toEqual({ code: 1, failed: ["procedure violated"] });
   expect(rules).toEqual(["procedure-failed", "node-stays-away", "steady-failed"]);
-  expect(stderr).toContain("command  exited with code 7\n");
+  expect(stderr).toContain("note     your command exited with code 7\n");
   expect(run.cluster).toMatchObject({ procedure: { exitCode: 7 }, nodes: [{}, {}, { serves: false }] });
 });
 

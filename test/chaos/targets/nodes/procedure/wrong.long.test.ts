@@ -15,7 +15,7 @@ const killAll = kill("n1", "n2", "n3");
 const startAll = "for name in n1 n2 n3; do node start $name; done";
 const settings = { "keep-quorum": undefined, "command-timeout": 20 };
 const headlineIn = (stderr: string): string | undefined => /^failure +(.*)/m.exec(stderr)?.[1];
-const someLost = /^lost +at least \d+ acknowledged write/m;
+const someLost = /^impact +lost writes: at least \d+ acknowledged write/m;
 
 describe("a procedure", () => {
   test("a quota below the size of the data raises an alarm, and the gap shows it", async () => {

@@ -37,8 +37,8 @@ describe("faultline sim --exhaustive", () => {
 
   test("stops at a limit of states", async () => {
     expect(await run(["sim", "--exhaustive", "earlier-terms", "--states-max", "900", "--out", folder])).toBe(0);
-    expect(printed.stderr).toContain("900 states");
-    expect(printed.stderr).toContain("stopped at --states-max, not exhausted");
+    expect(printed.stdout).toContain("900 states");
+    expect(printed.stdout).toContain("stopped at --states-max, not exhausted");
   });
 
   test("reports what it reached when it is interrupted, and exits with 130", async () => {
