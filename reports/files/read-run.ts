@@ -10,6 +10,7 @@ import type { HistoryEvent } from "../../scenarios/history/history.ts";
 import type { TraceEvent } from "../../scenarios/history/trace.ts";
 import { upgradedEvent, withoutInventedRoles } from "../../scenarios/history/upgrade.ts";
 import { type AnyPlan, isStepPlan } from "../../scenarios/plan/any-plan.ts";
+import type { RecordedRun } from "../../scenarios/plan/plan.ts";
 import { fromStored, parseJson, splitReleases } from "../../scenarios/plan/plan-format.ts";
 import { isRecord } from "../../scenarios/shape.ts";
 import type { RunResult } from "../../scenarios/verdict/run-result.ts";
@@ -37,7 +38,7 @@ export function readRun(path: string): StoredRun {
   const noVerdict = `The verdict is not known; faultline check ${shellWord(path)} checks the history again.`;
   const stored = files.json("verdict.json", isVerdict, noVerdict);
   const content = files.json("plan.json", isPlan, "The whole run cannot be replayed.");
-  const plan = content && fromStored(splitReleases(content).plan);
+  const plan = content && withoutRecord(fromStored(splitReleases(content).plan));
   const isSmall = (stored ?? originOf(plan)).scope !== undefined;
   const history = isSmall ? [] : files.history(stored);
   const summary = stored ?? undecided(path, plan, history);
@@ -66,6 +67,12 @@ export function readRun(path: string): StoredRun {
       history: withoutInventedRoles(shrunk.history.map(upgradedEvent)),
     });
   return { run, shrunk: upgraded, steps, missing: files.missing };
+}
+
+/** A plan file also describes the run that wrote it. The plan of a result does not. */
+function withoutRecord(recorded: AnyPlan & RecordedRun): AnyPlan {
+  const { digest: _digest, projectFiles: _files, ...plan } = recorded;
+  return plan;
 }
 
 class RunFiles {
