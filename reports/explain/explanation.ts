@@ -10,6 +10,8 @@ import { listText } from "../../scenarios/history/operation-text.ts";
 import { type AnyPlan, isGuestPlan } from "../../scenarios/plan/any-plan.ts";
 import { machinesText, neededHazardsOf } from "../../scenarios/plan/hazards.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
+import { readableParts } from "../../scenarios/search/shrink/next-cut.ts";
+import { sizeOf } from "../../scenarios/search/shrink/shrink-plan.ts";
 import { failedTestsIn } from "../../scenarios/targets/client/go/go-tests.ts";
 import { programCheck } from "../../scenarios/targets/client/program-failure.ts";
 import { PlanClock } from "../../scenarios/verdict/plan-clock.ts";
@@ -143,8 +145,9 @@ export function violationOf(given: CheckedHistory): Omit<Explanation, "repeat"> 
     losses && divergence === undefined ? new FaultEvidence(run.history ?? []).ofLosses(violation) : undefined;
   // Node's assertions give their values below the first line.
   const words = violation.rule === "AssertionError" && /^.*:\n/.test(text) ? text.replace(/\s+/g, " ").trim() : text;
-  const whole =
-    run.story ?? storyOf(run, violation, { divergence, loss, trace: run.trace, isShrunk: run.shrinking !== undefined });
+  // The replay of a shrunk plan knows of no shrinking, and must tell the same.
+  const isShrunk = run.shrinking !== undefined || (isGuestPlan(run.plan) && sizeOf(run.plan) <= readableParts);
+  const whole = run.story ?? storyOf(run, violation, { divergence, loss, trace: run.trace, isShrunk });
   const { wrongAnswer } = violation;
   const otherFaults = whole.filter(({ isDetail }) => isDetail);
   const story = whole
@@ -159,7 +162,7 @@ export function violationOf(given: CheckedHistory): Omit<Explanation, "repeat"> 
     noFaultText(violation, history, { ...plan, faults: dueFaultsOf(plan, history) });
   const origin = [
     divergence ? divergenceText(divergence) : losses && loss && lossesText(losses, loss, { hasFaults: !noFault }),
-    (loss && run.shrinking === undefined && laterFaultsText(violation, history, steps)) || otherFaultsText(otherFaults),
+    (loss && !isShrunk && laterFaultsText(violation, history, steps)) || otherFaultsText(otherFaults),
     noFault,
     answeringText(violation, history),
     steps.some(({ isExtra }) => isExtra) && extraLegend,
