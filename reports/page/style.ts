@@ -111,7 +111,7 @@ const picture = `
 .diagram .back { fill: transparent; } .diagram .evidence .back { fill: var(--evidence); opacity: .1; } .diagram .current .back, ${clickable} .row:hover .back { fill: var(--link); opacity: .13; }
 ${clickable} .row { cursor: pointer; }
 .diagram .label { paint-order: stroke; stroke: var(--ground); stroke-width: 4; stroke-linejoin: round; }
-.diagram .paper { fill: var(--ground); opacity: .8; } .diagram .evidence .paper { fill: var(--wash); }
+.diagram .paper { fill: var(--ground); } .diagram .evidence .paper { fill: var(--wash); }
 .diagram .tip { fill: var(--quiet); } .diagram .delay, .diagram .send .shaft { stroke-dasharray: 3 3; } .diagram .lose .tip { stroke-width: 2; stroke: var(--text); } .diagram .lose .label { fill: var(--quiet); }
 .diagram .request path:is(.shaft, .tip), .diagram .reply path:is(.shaft, .tip) { stroke: var(--text); } .diagram :is(.request, .reply) .tip { fill: var(--text); }
 .diagram .box { fill: var(--panel); stroke: var(--line); } .diagram .box + .label, .diagram .box ~ .label { stroke: none; }

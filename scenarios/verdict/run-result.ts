@@ -199,7 +199,7 @@ export interface StoryStep {
   readonly atMs?: number;
   /** In a small scope: the number of the plan's step, from 1. */
   readonly planStep?: number;
-  /** "member": a member acts by itself, as in an election. "state": the state that it shows changes. "log": a line of its log. "step": any other step of a small scope. */
+  /** "member": a member acts by itself, as in an election. "state": the state that it shows changes. "log": a line of its log. "send" and "arrive": a message, at the time of that event. "step": any other step of a small scope. */
   readonly kind:
     | "fault"
     | "call"
@@ -210,6 +210,7 @@ export interface StoryStep {
     | "state"
     | "log"
     | "send"
+    | "arrive"
     | "step"
     | "error";
   readonly text: string;

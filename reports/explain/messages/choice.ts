@@ -1,6 +1,6 @@
 /*
- * Chooses the messages between a user's nodes that led to a failure. Each message gets the weight of its best reason, and
- * passes a part of it to its question or answer. The heaviest ones are taken in turn, and each makes similar ones lighter.
+ * Chooses the messages between a user's nodes that led to a failure. Each message gets the weight of its best reason. The
+ * heaviest ones are taken in turn, each with its answer, and each makes similar ones lighter.
  */
 
 import type { Violation } from "../../../scenarios/check/verdict.ts";
@@ -8,7 +8,7 @@ import type { HistoryEvent } from "../../../scenarios/history/history.ts";
 import type { TraceEvent } from "../../../scenarios/history/trace.ts";
 import type { StoryStep } from "../../../scenarios/verdict/run-result.ts";
 import { pairOperations } from "../history/pairs.ts";
-import { type Delivery, deliveriesOf, hasArrived, msOf, reactionMs } from "./deliveries.ts";
+import { type Delivery, deliveriesOf, hasArrived, instantMs, isNews, msOf, reactionMs } from "./deliveries.ts";
 
 /** A failed run, and its steps without messages. */
 export interface Failure {
@@ -24,8 +24,8 @@ export interface Chosen extends Delivery {
 }
 
 const weights = {
-  /** The last message that a node has received before it broke a rule, or before another step of its own. */
-  trigger: { evidence: 120, other: 60 },
+  /** The last message that a node has received before it broke a rule or made its last step, or before another step. */
+  trigger: { decisive: 150, other: 60 },
   /** The first message on its link with a value of a marked call, with their common key, or with a value of another call. */
   value: { evidence: 90, key: 50, other: 40 },
   /** It is sent during a marked call: by or to its node, or between other nodes. */
@@ -45,7 +45,7 @@ const weights = {
 /** The shares of a weight that remain. */
 const shares = {
   repeat: 0.5,
-  partner: 0.9,
+  question: 0.9,
   cause: 0.8,
   otherValue: 0.95,
   sameShape: 0.8,
@@ -87,19 +87,42 @@ export function chosenMessagesOf(failure: Failure, countMax: number): Chosen[] {
   );
   const final = history.filter((event) => event.type === "phase").find(({ phase }) => phase === "final");
   const finalMs = final !== undefined && calls.some(({ toMs }) => toMs < final.atMs) ? final.atMs : Infinity;
+  const isUnrelated = ofOtherCalls(history, values);
   const reasons = [
-    ...ownReasonsOf(deliveries, [...calls.map(({ toMs }) => toMs), ...steps.flatMap(({ atMs }) => atMs ?? [])]),
-    ...valueReasonsOf(deliveries, values),
-    ...resumptionReasonsOf(deliveries),
-    ...callReasonsOf(deliveries, calls),
+    ...[
+      ...ownReasonsOf(deliveries, [...calls.map(({ toMs }) => toMs), ...steps.flatMap(({ atMs }) => atMs ?? [])]),
+      ...valueReasonsOf(deliveries, values),
+      ...resumptionReasonsOf(deliveries),
+      ...callReasonsOf(deliveries, calls),
+    ].filter(([it]) => !isUnrelated(it)),
     ...triggerReasonsOf(deliveries, steps),
   ].map(([it, weight]): Reason => [it, msOf(it.sent) >= finalMs ? weight * shares.final : weight]);
   return withCounts(heaviest(deliveries, reasons, countMax));
 }
 
-type Reason = readonly [delivery: Delivery, weight: number];
+/**
+ * Recognizes a message that has a key or a value of another call and none of the failure, and the answer to it. A failure
+ * without values in its steps has no such messages.
+ */
+function ofOtherCalls(history: readonly HistoryEvent[], values: Values): (delivery: Delivery) => boolean {
+  const wordsOf = (text: string): string[] => text.match(/[a-z][\w-]+/gi) ?? [];
+  const others = new Set(
+    history.flatMap((event) =>
+      event.type === "call" && values.size > 0
+        ? Array.from(JSON.stringify(event.operation).matchAll(/"(?:key|value)":"([\w-]+)"/g), ([, word]) => word)
+        : [],
+    ),
+  );
+  return (delivery) => {
+    const exchange = [delivery, delivery.question ?? []].flat();
+    return (
+      exchange.every((it) => it.values.length === 0) &&
+      exchange.some(({ text }) => wordsOf(text).some((word) => others.has(word)))
+    );
+  };
+}
 
-const isNews = (delivery: Delivery): boolean => delivery.series[0] === delivery;
+type Reason = readonly [delivery: Delivery, weight: number];
 
 function* ownReasonsOf(deliveries: readonly Delivery[], stepsMs: readonly number[]): Iterable<Reason> {
   const byShape = Map.groupBy(deliveries, ({ shape }) => shape);
@@ -210,15 +233,20 @@ function* callReasonsOf(deliveries: readonly Delivery[], calls: readonly MarkedC
 }
 
 function* triggerReasonsOf(deliveries: readonly Delivery[], steps: readonly StoryStep[]): Iterable<Reason> {
-  for (const { actor, atMs, isEvidence } of steps) {
+  for (const step of steps) {
+    const { actor, atMs, isEvidence } = step;
     if (actor === undefined || atMs === undefined) continue;
     let next = deliveries.findLast(
       (it) => it.to === actor && hasArrived(it) && msOf(it.event) <= atMs && atMs - msOf(it.event) <= reactionMs,
     );
-    let weight: number = isEvidence ? weights.trigger.evidence : weights.trigger.other;
+    const isLast = step === steps.findLast((it) => it.actor === actor);
+    // A step that follows only after a while can have another reason, such as a timer or a poll.
+    const isAtOnce = next !== undefined && atMs - msOf(next.event) < instantMs;
+    const isDecisive = isEvidence || (isAtOnce && (isLast || step.kind === "member"));
+    let weight: number = isDecisive ? weights.trigger.decisive : weights.trigger.other;
     for (let length = 0; next !== undefined && length < causesMax; length++) {
-      yield [next, isNews(next) || (isEvidence && length === 0) ? weight : weight * shares.repeat];
-      [next, weight] = [next.cause, weight * shares.cause];
+      yield [next, isNews(next) || (isDecisive && length === 0) ? weight : weight * shares.repeat];
+      [next, weight] = [next.question ?? next.cause, weight * shares.cause];
     }
   }
 }
@@ -227,13 +255,11 @@ function heaviest(deliveries: readonly Delivery[], reasons: readonly Reason[], c
   const best = new Map<Delivery, number>();
   const raise = (delivery: Delivery, weight: number) => best.set(delivery, Math.max(weight, best.get(delivery) ?? 0));
   for (const [delivery, weight] of reasons) {
-    const { partner } = delivery;
     raise(delivery, weight);
-    // A heartbeat often precedes a message by chance, but the answers to different questions can be equal.
-    if (partner !== undefined && (isNews(partner) || partner.sent.position > delivery.sent.position))
-      raise(partner, weight * shares.partner * (isNews(partner) ? 1 : shares.repeat));
+    if (delivery.question !== undefined && isNews(delivery.question))
+      raise(delivery.question, weight * shares.question);
   }
-  const left = deliveries.flatMap((delivery, at) =>
+  let left = deliveries.flatMap((delivery, at) =>
     best.has(delivery)
       ? { delivery, weight: (best.get(delivery) ?? 0) + (weights.recent * at) / deliveries.length }
       : [],
@@ -242,8 +268,11 @@ function heaviest(deliveries: readonly Delivery[], reasons: readonly Reason[], c
   while (chosen.length < countMax) {
     const next = left.sort((a, b) => a.weight - b.weight).pop();
     if (next === undefined || next.weight < weights.least) break;
-    chosen.push(next.delivery);
-    for (const other of left) other.weight *= shareAfter(next.delivery, other.delivery);
+    const exchange = [next.delivery, next.delivery.answer ?? []].flat().filter((it) => !chosen.includes(it));
+    if (chosen.length + exchange.length > countMax) continue;
+    chosen.push(...exchange);
+    left = left.filter(({ delivery }) => !exchange.includes(delivery));
+    for (const taken of exchange) for (const other of left) other.weight *= shareAfter(taken, other.delivery);
   }
   return chosen;
 }

@@ -1,6 +1,6 @@
 /*
  * What became of each message between a user's nodes, and how the messages belong together. It knows no protocol, so
- * `series`, `cause` and `partner` are guesses. They guide the choice of messages, and no report states them.
+ * `series`, `cause` and `answer` are guesses. They guide the choice of messages, and no report states them.
  */
 
 import type { TraceEvent } from "../../../scenarios/history/trace.ts";
@@ -14,7 +14,7 @@ export interface Delivery {
   readonly text: string;
   readonly fate: Fate;
   readonly sent: TraceEvent;
-  /** Where a report shows it: its arrival, its loss, or else `sent`. */
+  /** Where a report shows it: its arrival, or else `sent`. */
   readonly event: TraceEvent;
   /** Its text without numbers and ids. */
   readonly shape: string;
@@ -24,8 +24,8 @@ export interface Delivery {
   series: readonly Delivery[];
   /** The last message that its sender has received, if that was a moment ago. */
   cause?: Delivery;
-  /** Its question or its answer. */
-  partner?: Delivery;
+  question?: Delivery;
+  answer?: Delivery;
 }
 
 interface Bounds {
@@ -38,6 +38,8 @@ interface Bounds {
 
 /** A node reacts within this time, even if it syncs a file first. */
 export const reactionMs = 100;
+/** Reports give times in whole milliseconds. */
+export const instantMs = 1;
 /** A message is late if it takes this time, and so many times as long as most. */
 const late = { ms: 20, factor: 8 };
 /** After a longer silence, the same message is news again. */
@@ -47,6 +49,7 @@ const variable = /[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}|\b[\da-f]{8,}\b|\d+(?
 const ticking = { share: 0.8, pairsMin: 6 };
 
 export const msOf = ({ atMs = 0 }: TraceEvent): number => atMs;
+export const isNews = (delivery: Delivery): boolean => delivery.series[0] === delivery;
 export const hasArrived = ({ fate }: Delivery): boolean => fate !== "lost" && fate !== "open";
 
 /** Returns those that were sent before the failure, in the order of their events. */
@@ -62,15 +65,17 @@ export function deliveriesOf(trace: readonly TraceEvent[], { endMs, lastMs, valu
     const { lane: from, to = from } = sent;
     const text = sent.text.replace(`${from}→${to} `, "");
     const common = { from, to, text, sent, shape: text.replace(variable, "#"), values: valuesIn(text), series: [] };
-    const ended = ends.filter((end) => msOf(end) <= endMs);
-    if (ended.length === 0) {
-      const isLost = ends.every(({ kind }) => kind === "lose") && lastMs - msOf(sent) > lateMs + reactionMs;
+    const arrivals = ends.filter((end) => end.kind === "receive" && msOf(end) <= endMs);
+    if (arrivals.length === 0) {
+      const isOverdue = ends.every(({ kind }) => kind === "lose") && lastMs - msOf(sent) > lateMs + reactionMs;
+      const isLost = isOverdue || ends.some((end) => msOf(end) <= endMs);
       return [{ ...common, event: sent, fate: isLost ? "lost" : "open" }];
     }
-    const first = ended.find(({ kind }) => kind === "receive");
-    const fateOf = (end: TraceEvent): Fate =>
-      end.kind === "lose" ? "lost" : end !== first ? "again" : msOf(end) - msOf(sent) > lateMs ? "late" : "arrives";
-    return ended.map((event) => ({ ...common, event, fate: fateOf(event) }));
+    return arrivals.map((event, at) => ({
+      ...common,
+      event,
+      fate: at > 0 ? "again" : msOf(event) - msOf(sent) > lateMs ? "late" : "arrives",
+    }));
   });
   deliveries.sort((a, b) => a.event.position - b.event.position);
   joinSeries(deliveries);
@@ -113,7 +118,10 @@ function tickingPlacesOf(alike: readonly Delivery[]): ReadonlySet<number> {
   );
 }
 
-/** A message answers the oldest recent one in the other direction that is no answer itself, and has none yet. */
+/**
+ * A message answers the oldest recent one in the other direction that is no answer itself, and has none yet. A repeat
+ * must follow at once, because a heartbeat often follows a message by chance.
+ */
 function joinCauses(deliveries: readonly Delivery[]): void {
   const moments = deliveries
     .flatMap((delivery) => [
@@ -127,8 +135,11 @@ function joinCauses(deliveries: readonly Delivery[]): void {
     const recent = (received.get(node) ?? []).filter((it) => msOf(event) - msOf(it.event) <= reactionMs);
     received.set(node, event.kind === "send" ? recent : [...recent, delivery]);
     if (event.kind !== "send") continue;
-    const [cause, question] = [recent.at(-1), recent.find((it) => it.from === delivery.to && !it.partner)];
+    const cause = recent.at(-1);
     if (cause !== undefined) delivery.cause = cause;
-    if (question !== undefined) [question.partner, delivery.partner] = [delivery, question];
+    const open = recent.filter((it) => it.from === delivery.to && !it.question && !it.answer);
+    const question =
+      open.find((it) => msOf(event) - msOf(it.event) < instantMs) ?? (isNews(delivery) ? open.find(isNews) : undefined);
+    if (question !== undefined) [question.answer, delivery.question] = [delivery, question];
   }
 }

@@ -8,16 +8,15 @@ import type { TraceEvent } from "../../../scenarios/history/trace.ts";
 import type { StoryStep } from "../../../scenarios/verdict/run-result.ts";
 import { secondsText } from "../../host/html.ts";
 import { type Chosen, chosenMessagesOf, type Failure } from "./choice.ts";
-import { msOf } from "./deliveries.ts";
+import { hasArrived, instantMs, msOf } from "./deliveries.ts";
 
 const drawnMax = 14;
 const toldMax = 6;
 /** With more steps, a failure would not fit one screen. */
 const stepsMax = 18;
-const momentMs = 20;
 const labelLengthMax = 100;
 
-/** Returns the steps with the most telling messages. Equal messages of a moment share a step. */
+/** Returns the steps with the most telling messages. The copies of one message to several nodes share a step. */
 export function withMessageSteps(failure: Failure): readonly StoryStep[] {
   const steps = [...failure.steps];
   const faults = steps.filter(({ kind }) => kind === "fault");
@@ -25,22 +24,28 @@ export function withMessageSteps(failure: Failure): readonly StoryStep[] {
   const untold = chosenMessagesOf(failure, drawnMax).filter(({ from, to, text, fate }) =>
     fate === "arrives" ? !isOpaque(text) : !faults.some((it) => it.text.includes(`${text} from ${from} to ${to}`)),
   );
-  const told = groupsOf(untold)
-    .slice(0, Math.max(0, Math.min(toldMax, stepsMax - steps.length)))
+  const told = toldOf(groupsOf(untold), Math.min(toldMax, stepsMax - steps.length))
     .map((group) => ({ group, first: group.reduce((a, b) => (a.event.position < b.event.position ? a : b)) }))
     .sort((a, b) => a.first.event.position - b.first.event.position);
   for (const { first, group } of told) {
-    const { event } = first;
-    const nodesAt = (end: "from" | "to"): string => [...new Set(group.map((it) => it[end]))].sort().join(", ");
+    const { event, from } = first;
+    const to = group
+      .map((it) => it.to)
+      .sort()
+      .join(", ");
     const atMs = msOf(event);
-    // An arrival comes before the step that it causes.
-    const next = steps.findIndex((it) => (it.atMs ?? -1) > atMs || (it.atMs === atMs && it.actor === first.to));
+    // An arrival comes before the step that it causes, and before a fault that it triggers.
+    const precedesFault = failure.history
+      ?.slice(event.historyLength ?? Infinity)
+      .some((it) => it.type === "fault" && it.atMs === atMs);
+    const follows = ({ kind, actor }: StoryStep) => (kind === "fault" ? precedesFault : actor === first.to);
+    const next = steps.findIndex((it) => (it.atMs ?? -1) > atMs || (it.atMs === atMs && follows(it)));
     const at = next < 0 ? steps.length : next;
     const beliefs = steps[at - 1]?.beliefs;
     steps.splice(at, 0, {
-      kind: "send",
+      kind: hasArrived(first) ? "arrive" : "send",
       atMs,
-      text: `${nodesAt("from")} to ${nodesAt("to")}: ${labelOf(first)}${remarksOf(first)}`,
+      text: `${hasArrived(first) ? `from ${from} at` : `${from} to`} ${to}: ${labelOf(first)}${remarksOf(first)}`,
       ...(event.message !== undefined && { message: event.message }),
       ...(beliefs !== undefined && { beliefs }),
     });
@@ -48,15 +53,30 @@ export function withMessageSteps(failure: Failure): readonly StoryStep[] {
   return steps;
 }
 
-/** The messages of a group have one sender, or one receiver. */
+/** Takes the first groups that fit. A question needs room for an answer too. */
+function toldOf(groups: readonly Chosen[][], countMax: number): Chosen[][] {
+  let told = new Set<Chosen[]>();
+  for (const group of groups) {
+    const answers = groups.find((other) => other.some((it) => group.some(({ answer }) => answer?.event === it.event)));
+    const more = new Set([...told, group, answers ?? group]);
+    if (more.size <= countMax) told = more;
+  }
+  return [...told];
+}
+
+/** One node has sent the messages of a group at one instant, without receiving one in between. They also end at one instant. */
 function groupsOf(messages: readonly Chosen[]): Chosen[][] {
   const groups: Chosen[][] = [];
   for (const message of messages) {
     const isEqual = (other: Chosen): boolean =>
       other.text === message.text &&
       remarksOf(other) === remarksOf(message) &&
-      (other.from === message.from) !== (other.to === message.to) &&
-      Math.abs(msOf(other.event) - msOf(message.event)) <= momentMs;
+      other.from === message.from &&
+      other.to !== message.to &&
+      other.cause === message.cause &&
+      [msOf(other.sent) - msOf(message.sent), msOf(other.event) - msOf(message.event)].every(
+        (ms) => Math.abs(ms) < instantMs,
+      );
     const group = groups.find((it) => it.every(isEqual));
     if (group === undefined) groups.push([message]);
     else group.push(message);
@@ -91,11 +111,14 @@ export function traceWithChosen(failure: Failure): readonly TraceEvent[] {
   return (failure.trace ?? []).flatMap((event) => (event.isOfUser ? (shown.get(event) ?? []) : event));
 }
 
-/** Leaves out the punctuation of JSON and of JavaScript, and the ends of ids. `{"type":"vote","term":2}` is `vote term:2`. */
-function labelOf({ text, values }: Chosen): string {
+/**
+ * Leaves out the punctuation of JSON and of JavaScript, the ends of ids, and a field that repeats the sender.
+ * `{"type":"vote","from":"n1","term":2}` is `vote term:2`.
+ */
+function labelOf({ text, values, from }: Chosen): string {
   const plain = text
     .replace(/\b([\da-f]{4})[\da-f]{4}(?:-[\da-f]{4}){3}-[\da-f]{12}\b/gi, "$1…")
-    .replace(/(?<=^|\| )[[{].*[\]}]$|(?<=\| )[[{].*[\]}](?= \|)|^[[{].*…$/, withoutPunctuation);
+    .replace(/(?<=^|\| )[[{].*[\]}]$|(?<=\| )[[{].*[\]}](?= \|)|^[[{].*…$/, (data) => withoutPunctuation(data, from));
   const label = quoted(plain, labelLengthMax);
   // A long label keeps the field with a value of the failure, in place of its end.
   const value = values.find((it) => plain.includes(it) && !label.includes(it));
@@ -108,12 +131,14 @@ const token = /"(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*'|[{[:,] ?| [}\]]/g;
 /** Without its quotation marks, no reader takes it for a number or a constant. */
 const plainWord = /^(?!(?:true|false|null|undefined)$)(?:[a-z_$][\w$.…-]*|\w+…)$/i;
 
-function withoutPunctuation(data: string): string {
+function withoutPunctuation(data: string, sender: string): string {
   const short = data.replace(token, (it) => {
     if (it.startsWith(",")) return " ";
     return /^["']/.test(it) && plainWord.test(it.slice(1, -1)) ? it.slice(1, -1) : it.trim();
   });
   const fields = /^\{(.+)\}$/.exec(short)?.[1] ?? short;
-  // Only the type of the message itself leads, and not that of a part.
-  return fields.replace(/^([^[{"']*? )?(?:type|kind|tag):([\w$.-]+)(?: |$)/, "$2 $1").trim();
+  // Only the type and the sender of the message itself count, and not those of a part.
+  const ofSender = new RegExp(`^([^[{"']*? )?(?:from|sender|src):${RegExp.escape(sender)}(?: |$)`);
+  const typed = fields.replace(/^([^[{"']*? )?(?:type|kind|tag):([\w$.-]+)(?: |$)/, "$2 $1").trim();
+  return typed.replace(ofSender, "$1").trim() || typed;
 }

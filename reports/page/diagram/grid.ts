@@ -61,15 +61,26 @@ export class Grid {
     return Math.round(this.leftPx + (this.#names.indexOf(lane) + 0.5) * this.lanePx);
   }
 
-  /** A text in the middle of these lanes, or of all. It may reach over other lanes, but stays in the diagram. */
-  block(text: string, lanes: readonly string[], linesMax: number, scale: number): TextBlock {
+  /**
+   * A text in the middle of these lanes, or of all. It may reach over other lanes, but stays in the diagram.
+   *
+   * @param lineMaxPx a longer line is wrapped
+   */
+  block(text: string, lanes: readonly string[], linesMax: number, scale: number, lineMaxPx = 640): TextBlock {
     const roomPx = this.widthPx - this.leftPx - 14;
-    const lines = wrap(text, Math.min(roomPx / scale, 640), linesMax, endLength);
+    const lines = wrap(text, Math.min(roomPx / scale, lineMaxPx), linesMax, endLength);
     const widthPx = widthOf(lines, scale);
     const xs = (lanes.length === 0 ? this.#names : lanes).map((lane) => this.xOf(lane));
     const middle = xs.length === 0 ? this.widthPx / 2 : (Math.min(...xs) + Math.max(...xs)) / 2;
     const x = Math.max(this.leftPx + 7 + widthPx / 2, Math.min(middle, this.widthPx - 7 - widthPx / 2));
     return { lines, x: Math.round(x), widthPx };
+  }
+
+  /** The label of a message. It stays clear of the lanes outside its arrow, unless it would be cut for that. */
+  label(text: string, from: string, to: string, linesMax: number): TextBlock {
+    const clearPx = Math.abs(this.xOf(to) - this.xOf(from)) + 2 * (this.lanePx - laneGapPx);
+    const clear = this.block(text, [from, to], Infinity, scales.plain, Math.min(clearPx, 640));
+    return clear.lines.length <= linesMax ? clear : this.block(text, [from, to], linesMax, scales.plain);
   }
 
   /** The summary of a lane. In a narrow one, only the first word fits, which is the role. */

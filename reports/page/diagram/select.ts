@@ -209,7 +209,8 @@ function tellsOf(step: StoryStep, event: RunEvent): boolean {
   if (step.kind === "error" || step.kind === "state") return false;
   if (step.planStep !== undefined) return event.planStep === step.planStep;
   if (step.programEvent !== undefined) return event.programEvent === step.programEvent;
-  if (step.message !== undefined) return event.message === step.message;
+  if (step.message !== undefined)
+    return event.message === step.message && (step.kind !== "arrive" || event.atMs === step.atMs);
   if (step.kind === "send" || (step.kind === "step" && event.isOfMember)) return false;
   if (step.call !== undefined) return event.call === step.call;
   if (event.atMs === undefined || Math.floor(event.atMs) !== Math.floor(step.atMs ?? -1)) return false;

@@ -58,7 +58,8 @@ export function diagramSvg(diagram: Diagram, { widthPx, current, isHidden }: Svg
     },
     diagram.lanes.map(({ name }) => laneLine(name, grid, placed, lanesEnd)),
     diagram.lanes.map((lane) => laneHead(lane, grid)),
-    placed.map((one, position) => rowGroup(one, placed.slice(0, position), grid, one.row.index === current)),
+    placed.map((one, position) => delayLine(one, placed[position - one.row.rowsInFlight], grid)),
+    placed.map((one, position) => rowGroup(one, placed[position - 1], grid, one.row.index === current)),
     failure?.markup,
     summaries.map((block) => textOf(block, lanesEnd + 3, "summary")),
   );
@@ -78,21 +79,27 @@ function layoutOf(diagram: Diagram, widthPx: number) {
 
 function placeRows(rows: readonly Row[], grid: Grid): PlacedRow[] {
   let bottom = headPx;
-  return rows.map((row) => {
-    const { lane, to, label = row.event.text, kind } = row.event;
+  return rows.map((row, position) => {
+    const { lane, to, label = row.event.text, kind, isOfUser } = row.event;
     const lanes = kind === "fault" || lane === "" ? [] : [lane, to ?? lane];
     const scale = kind === "fault" ? scales.bold : scales.plain;
-    const block = grid.block(
-      row.event.isExtra ? `⊕ ${label}` : label,
-      lanes,
-      row.isEvidence || grid.isNarrow ? 3 : 2,
-      scale,
-    );
+    const linesMax = row.isEvidence || grid.isNarrow ? 3 : 2;
+    const whole =
+      isOfUser && to !== undefined
+        ? grid.label(label, lane, to, linesMax)
+        : grid.block(row.event.isExtra ? `⊕ ${label}` : label, lanes, linesMax, scale);
+    const block = sharesLabel(row, rows[position - 1]) ? { ...whole, lines: [] } : whole;
     const top = bottom + (row.followsGap ? gapPx : 0);
     const textPx = block.lines.length * linePx;
     bottom = top + textPx + 8;
     return { row, label: block, top, y: to === undefined ? (top + bottom) / 2 : top + textPx + 3, bottom };
   });
+}
+
+/** The copy of a message to a further node stands directly below the first one, without a label of its own. */
+function sharesLabel({ event, when, stepNumber }: Row, above: Row | undefined): boolean {
+  if (!event.isOfUser || stepNumber !== undefined || above?.when !== when || above.event.to === event.to) return false;
+  return (["lane", "kind", "label"] as const).every((field) => above.event[field] === event[field]);
 }
 
 function laneHead({ name, title = name, isMember }: Lane, grid: Grid): Child {
@@ -122,7 +129,7 @@ function laneLine(name: string, grid: Grid, placed: readonly PlacedRow[], end: n
   ];
 }
 
-function rowGroup(placed: PlacedRow, earlier: readonly PlacedRow[], grid: Grid, isCurrent: boolean): Markup {
+function rowGroup(placed: PlacedRow, above: PlacedRow | undefined, grid: Grid, isCurrent: boolean): Markup {
   const { row, top, bottom } = placed;
   const { event, isEvidence, stepNumber, when } = row;
   const looks = [
@@ -133,7 +140,7 @@ function rowGroup(placed: PlacedRow, earlier: readonly PlacedRow[], grid: Grid, 
     isCurrent && "current",
     event.belief?.role,
   ];
-  const isNewTime = when !== earlier.at(-1)?.row.when && !grid.isNarrow;
+  const isNewTime = when !== above?.row.when && !grid.isNarrow;
   const middle = (top + bottom) / 2;
   return element(
     "g",
@@ -154,12 +161,20 @@ function rowGroup(placed: PlacedRow, earlier: readonly PlacedRow[], grid: Grid, 
       element("circle", { class: "step", cx: 10, cy: middle, r: 8.5 }),
       element("text", { ...plain.white, class: "step", x: 10, y: middle + 3.5 }, String(stepNumber)),
     ],
-    event.to === undefined ? mark(placed, grid) : arrow(placed, earlier.at(-row.rowsInFlight)?.top, grid),
+    event.to === undefined ? mark(placed, grid) : arrow(placed, grid),
   );
 }
 
+/** It runs from the sending of a message down to its arrow, behind the labels of the rows between them. */
+function delayLine({ row, y }: PlacedRow, sent: PlacedRow | undefined, grid: Grid): Child {
+  const { lane, to } = row.event;
+  if (to === undefined || row.rowsInFlight === 0) return undefined;
+  const sign = Math.sign(grid.xOf(to) - grid.xOf(lane)) || 1;
+  return element("path", { ...plain.arrow, class: "delay", d: `M${grid.xOf(lane)} ${sent?.top}h${8 * sign}V${y}` });
+}
+
 /** A message that is lost ends in a cross, and one that is still in flight ends early. */
-function arrow({ row, label, top, y }: PlacedRow, sentY: number | undefined, grid: Grid): Child {
+function arrow({ row, label, top, y }: PlacedRow, grid: Grid): Child {
   const { kind, lane, to = lane } = row.event;
   const from = grid.xOf(lane);
   const sign = Math.sign(grid.xOf(to) - from) || 1;
@@ -167,7 +182,6 @@ function arrow({ row, label, top, y }: PlacedRow, sentY: number | undefined, gri
   const tip = kind === "lose" ? `M${end - 4} ${y - 4}l8 8m0-8l-8 8` : `M${end} ${y}l${-7 * sign} -3.5v7z`;
   const isDelayed = row.rowsInFlight > 0;
   return [
-    isDelayed && element("path", { ...plain.arrow, class: "delay", d: `M${from} ${sentY}h${8 * sign}V${y}` }),
     element("rect", {
       ...plain.white,
       class: "paper",

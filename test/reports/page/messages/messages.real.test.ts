@@ -47,13 +47,23 @@ test("the steps and the trace of a server have its WebSocket messages as text, a
   expect([failure, trace, ...files].filter((text) => text.includes(secret))).toEqual([]);
 });
 
-test("`faultline report` writes the same diagram from the stored run", async () => {
+test("`faultline report` writes the same page from the stored run", async () => {
   const { report, directory } = await ofSockets();
-  const pictureIn = () => /<div class="picture">.*?<\/aside>/s.exec(readFileSync(report, "utf8"))?.[0];
-  const before = pictureIn();
+  const before = readFileSync(report, "utf8");
   expect(before).toContain("copy key:");
   expect(faultline("report", directory)).toContain("report.html");
-  expect(pictureIn()).toBe(before);
+  expect(readFileSync(report, "utf8").split("\n")).toEqual(before.split("\n"));
+});
+
+test("the replay of a shrunk plan has the steps of the search, with a fault long before the wrong answer", () => {
+  const folder = temporaryFolder();
+  spawnSync(process.execPath, [builtProgram, "init", "--core", "paxos"], { cwd: folder });
+  const [target, out] = [join(folder, "paxos/messages.ts"), join(folder, "out")];
+  const stepsOf = (text: string) => text.match(/^ +\d+\.\d+ s .*/gm);
+  const found = faultline("sim", "--no-keep-going", "--jobs", "1", "--target", target, "--out", out);
+  expect(stepsOf(found)).toContainEqual(expect.stringMatching(/ fault +the request .* arrives again/));
+  const [shrunk = ""] = globSync(join(out, "*/shrunk.json"));
+  expect(stepsOf(faultline("replay", shrunk, "--out", temporaryFolder()))).toEqual(stepsOf(found));
 });
 
 test.skipIf(hasNoBrowser)("the diagram of a chatty Raft has a few readable arrows (Debian: chromium)", async () => {
@@ -87,6 +97,10 @@ test.skipIf(hasNoBrowser)("the diagram of a chatty Raft has a few readable arrow
       expect.objectContaining({ isLost: false, label: expect.stringMatching(/^append .*term:2 .*value:v\d+/) }),
     ]),
   );
+  // The two copies of a broadcast share a label.
+  expect(rows.filter(({ label }) => label === "")).not.toEqual([]);
+  const numbers = (await page.locator(".picture .wide text.step").allTextContents()).map(Number);
+  expect(numbers).toEqual(numbers.toSorted((a, b) => a - b));
   const figure = (await page.locator(".picture .wide").boundingBox()) ?? expect.unreachable();
   const boxes = rows.flatMap((row) => row.boxes);
   expect(boxes.filter(({ left, right }) => left < figure.x || right > figure.x + figure.width)).toEqual([]);
