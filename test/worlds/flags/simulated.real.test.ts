@@ -51,7 +51,7 @@ const allBut = (...others: Kind[]): Kind[] => kinds.filter((kind) => !others.inc
 const folders: Kind[] = ["folder", "services"];
 
 const json = { flag: "--json", shows: /^\{.*"seed":\d/m };
-const verbose = { flag: "--verbose", shows: /^(?:calls|commands|held|untested|tested .*commands) /m };
+const verbose = { flag: "--verbose", shows: /^(?:checked |tried +\d| +\S.* \(commands )/m };
 const out = { flag: "--out DIR/out", in: "report.html", shows: /violated/ };
 const noShrink = { flag: "--no-shrink", in: "shrunk.json", shows: /^$/ };
 const shrinkRuns = { flag: "--shrink-runs 3", in: "shrunk.json", shows: /faultline-plan/ };
@@ -117,7 +117,7 @@ const debuggingOf = (node: string): readonly FlagUse<Kind>[] => [
 
 const ofShrink: Commands = [
   [{ flag: "--shrink-runs 1", shows: /after [0-2] tr/ }, recorded, withoutInvariants, json],
-  [{ flag: "--shrink-s 1", shows: /before, \d+ after/ }, verbose],
+  [{ flag: "--shrink-s 1", shows: /^wrote +\S+shrunk\.json after \d+ tr/m }, verbose],
 ];
 
 test("the tables have each flag whose effect could depend on the kind of target", async () => {

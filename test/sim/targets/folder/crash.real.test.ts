@@ -64,7 +64,7 @@ describe.skipIf(lack)(`faultline crash${lack ? ` (${lack})` : ""}`, () => {
     const { text } = crashIn(temporaryFolder({ a: "old\n" }), [...flags, "--", "sh", "-c", script]);
     expect(text).toMatch(/^failure +a process crashed\n +violates no-process-crash: sh crashed at \d+ ms \(SIGSEGV\)/m);
     // A failure signature keeps the released name of its check.
-    expect(text.replace(/^ +cause .*/gm, "")).not.toMatch(/member|driver/);
+    expect(text.replace(/^cause .*/gm, "")).not.toMatch(/member|driver/);
   });
 
   test("the copy has the links, times and packages of its project, and neither reports nor variables", () => {
