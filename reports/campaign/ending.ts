@@ -108,8 +108,9 @@ export function linesOfEnding(campaign: JudgedCampaign, ending: Ending): Line[] 
       ...notes,
       ...linesOfProblems(judgement),
       ...row("note", verdict !== judgement.verdict && "no run has failed, but the command has ended with an error"),
+      ...linesOfOverview(page, failing),
     ],
-    page,
+    page: undefined,
     verdict,
     figures: figuresOf(campaign, ending),
   });
@@ -133,12 +134,17 @@ export function linesOfProgramEnding(campaign: JudgedCampaign, { notes = [], pag
       ...linesOfDoubts(judgement),
       ...notes,
       ...linesOfProblems(judgement),
+      ...linesOfOverview(page, failing),
     ],
-    page,
+    page: undefined,
     verdict: judgement.verdict,
     figures: figuresOf(campaign, {}),
   });
 }
+
+/** A single failure has named its own page, which is the one to open. */
+const linesOfOverview = (page: string | undefined, [first, second]: readonly Cause[]): readonly Line[] =>
+  details(row("report", page), first?.example.directory !== undefined && second === undefined);
 
 function linesOfEvidence(campaign: JudgedCampaign, isRecord = false): Line[] {
   const { account, verdict } = campaign.judgement;

@@ -207,7 +207,10 @@ function linesOfHistory(result: HistoryVerdict, { contents }: History): Line[] {
       ...linesOfResets(account),
       ...linesOfGaps({ verdict, account, untested: untoldOf(result) }),
       ...row("untested", otherLines > 0 && `${skipped} passed over`),
-      ...result.missing.flatMap((text) => row("untested", `the history lacks ${text}`)),
+      ...details(
+        result.missing.flatMap((text) => row("untested", `the history lacks ${text}`)),
+        verdict === "violated",
+      ),
       ...row("note", expectationText(result)),
       ...row("note", verdict === "unknown" && `unknown is not a pass${remedy}`),
     ],

@@ -148,11 +148,13 @@ export function violationOf(given: CheckedHistory): Omit<Explanation, "repeat"> 
   // The replay of a shrunk plan knows of no shrinking, and must tell the same.
   const isShrunk = run.shrinking !== undefined || (isGuestPlan(run.plan) && sizeOf(run.plan) <= readableParts);
   const whole = run.story ?? storyOf(run, violation, { divergence, loss, trace: run.trace, isShrunk });
-  const { wrongAnswer } = violation;
+  const { wrongAnswer, suspects = [] } = violation;
+  // Reads that disagree keep their marks, because each of them can be the wrong one.
+  const wrong = suspects.length > 1 ? undefined : wrongAnswer;
   const otherFaults = whole.filter(({ isDetail }) => isDetail);
   const story = whole
     .filter(({ isDetail }) => !isDetail)
-    .map((step): StoryStep => (wrongAnswer && step.call === wrongAnswer.call ? { ...step, isWrong: true } : step));
+    .map((step): StoryStep => (wrong && step.call === wrong.call ? { ...step, isWrong: true } : step));
   const steps = lastSteps(isOfCommand ? withCommandNames(withEvidenceOfFiles(story, violation.files ?? [])) : story);
   const { history = [], plan } = run;
   const noFault =
@@ -161,7 +163,7 @@ export function violationOf(given: CheckedHistory): Omit<Explanation, "repeat"> 
     isGuestPlan(plan) &&
     noFaultText(violation, history, { ...plan, faults: dueFaultsOf(plan, history) });
   const origin = [
-    divergence ? divergenceText(divergence) : losses && loss && lossesText(losses, loss, { hasFaults: !noFault }),
+    divergence ? divergenceText(divergence) : losses && loss && lossesText(losses, loss),
     (loss && !isShrunk && laterFaultsText(violation, history, steps)) || otherFaultsText(otherFaults),
     noFault,
     answeringText(violation, history),
@@ -305,6 +307,8 @@ export const withShortLeases = (text: string): string => text.replace(/(?<=lease
 /** The two lines that follow a headline. None unless one call has a wrong answer. */
 export const linesOfOutputs = (outputs: Explanation["outputs"]): string[] =>
   outputs === undefined ? [] : [`expected ${outputs.expected}`, `received ${outputs.received}`];
+
+export const ownTimesLegend = "The times are the numbers of the history, which gives no unit.";
 
 /** Steps for a terminal. An arrow marks the wrong call, or else the evidence. The beliefs of the members follow a step if they have changed. */
 export function linesOfSteps(steps: readonly StoryStep[], ownTimes?: readonly number[]): string[] {

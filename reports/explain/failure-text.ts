@@ -18,6 +18,7 @@ import {
   firstViolationOf,
   linesOfOutputs,
   linesOfSteps,
+  ownTimesLegend,
   shortened,
 } from "./explanation.ts";
 import { repeatLine, slipText } from "./repeat-line.ts";
@@ -70,6 +71,7 @@ export function linesOfChecks(
 ): Line[] {
   const [checks, { shrinking, causes = [] }] = [shownChecksOf(run), run];
   const [, ...also] = checks.filter(({ verdict }) => verdict === "violated");
+  const alsoNames = also.map(({ name }) => name).join(", ");
   const undecided = checks.filter(({ verdict }) => verdict === "unknown");
   // A violation leaves other checks without the order of writes that they need.
   const isConsequence = ({ needs }: CheckResult): boolean => told !== undefined && needs !== undefined;
@@ -81,11 +83,13 @@ export function linesOfChecks(
           ...(hidesSteps ? withHiddenSteps(told) : linesOfExplanation(told, run)),
           ...details(linesOfOtherFaults(told)),
         ]),
+    // The faults of the whole run would mislead beside the steps of the shrunk one.
+    ...row("note", shrinking && also.length > 0 && `the run before shrinking also violates ${alsoNames}`),
     ...also.flatMap(({ name, detail }) =>
       details(
         row("cause", `also violates ${name}${shrinking ? " before shrinking" : ""}: ${shortened(detail)}`),
         // Its signature has a line.
-        causes.some(({ check }) => check === name),
+        shrinking !== undefined || causes.some(({ check }) => check === name),
       ),
     ),
     ...[...Map.groupBy(undecided, ({ detail }) => detail)].flatMap(([reason, group]) => {
@@ -101,7 +105,7 @@ export const linesOfExplanation = (
   run: OfScenario = {},
 ): string[] => [
   ...row("", `violates ${shownCheckName(check, run)}${rule === check ? "" : ` (${rule})`}: ${beside(sentence)}`),
-  ...rows("", [...linesOfOutputs(outputs), origin]),
+  ...rows("", [...linesOfOutputs(outputs), origin, ownTimes && steps.length > 0 && ownTimesLegend]),
   ...linesOfSteps(steps, ownTimes),
   ...row("advice", advice),
 ];
@@ -142,10 +146,10 @@ function linesOfSignatures(run: ExplainableRun): Line[] {
     const told = shrunkCauseOf(cause, run);
     return [
       ...(known === undefined
-        ? details(row("cause", told), at === 0 && quotesMessage)
+        ? details(row("cause", `signature: ${told}`), at === 0 && quotesMessage)
         : row("excused", `known cause: ${told}`)),
       ...details(row("", told !== cause && `before shrinking: ${cause}`)),
-      ...linesOfHarms(harmsOf(cause, [causes])),
+      ...details(linesOfHarms(harmsOf(cause, [causes])), run.shrinking !== undefined),
     ];
   });
 }
@@ -167,7 +171,7 @@ function linesOfCommands(
     ...details(row("note", change), parts === partsBefore),
     ...details(row("note", `the run before shrinking: ${original}`)),
     ...row("advice", continuation && `shrinking stopped at its limit; to continue, run: ${continuation}`),
-    ...row("advice", cause && slipText(`the found plan: ${found}`)),
+    ...details(row("advice", cause && slipText(`the found plan: ${found}`)), cause?.isSameRule === true),
     ...row("repeat", explanation.repeat),
   ];
 }

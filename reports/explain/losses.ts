@@ -12,7 +12,6 @@ import { durationText, secondsText } from "../host/html.ts";
 export function lossesText(
   { count, total }: Losses,
   { firstMs, lastMs, during, before, jumps = [], crashes, next, replacements = [] }: LossEvidence,
-  { hasFaults }: { readonly hasFaults: boolean },
 ): string {
   const subject = count === 1 ? "It was" : `${count === total ? `All ${count}` : `${count} of them`} were`;
   const when = count === 1 ? `at ${secondsText(firstMs)}` : `from ${secondsText(firstMs)} to ${secondsText(lastMs)}`;
@@ -33,12 +32,7 @@ export function lossesText(
       : replaced || undefined;
   // The answer to a write can arrive after the fault that lost it.
   const link = (crash?.event.atMs ?? next?.fromMs ?? lastMs) < lastMs ? "Before the answer," : "Then";
-  const end =
-    then === undefined
-      ? hasFaults && since + within + earlier === ""
-        ? " No fault lasted through that time or followed soon after it."
-        : ""
-      : ` ${link} ${then}.`;
+  const end = then === undefined ? "" : ` ${link} ${then}.`;
   return `${subject} acknowledged ${when}${since}${within}.${end}${earlier}`;
 }
 

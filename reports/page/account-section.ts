@@ -21,16 +21,21 @@ import { quietNote } from "./notes.ts";
 /** A figure and its caption. A figure of 0 is left out. */
 export type Tile = readonly [figure: number | string, caption: string];
 
-/** Empty if there is nothing to show. @param tiles they precede those of the account */
-export function accountSection(account: Account, tiles: readonly Tile[] = [], label = ""): string {
+/**
+ * Empty if there is nothing to show.
+ *
+ * @param tiles they precede those of the account
+ * @param page.showsShrunk folds the section, because the failure needs few of these faults, or none
+ */
+export function accountSection(account: Account, tiles: readonly Tile[] = [], { showsShrunk = false } = {}): string {
   const { faults, longestOutageMs, excused, runs } = account;
   if (runs === 0 && tiles.length === 0) return "";
   const own: Tile[] = [
     [totalOf(faults), `${totalOf(faults) === 1 ? "fault" : "faults"} with an effect`],
     [longestOutageMs && durationText(longestOutageMs), "longest injected outage"],
   ];
-  return [
-    `<h2 id="tested">What was tested${label}</h2><div class="tiles">${[...tiles, ...own].map(tileOf).join("")}</div>`,
+  const body = [
+    `<div class="tiles">${[...tiles, ...own].map(tileOf).join("")}</div>`,
     quietNote(uncountedText(account)),
     faultsOf(account),
     outcomeTable(account, "calls"),
@@ -41,6 +46,9 @@ export function accountSection(account: Account, tiles: readonly Tile[] = [], la
       ? ""
       : `<p>Faultline has excused ${escapeHtml(excusedText(excused))}.</p>${excusedTable(account)}`,
   ].join("\n");
+  return showsShrunk
+    ? `<h2 id="tested">What was tested in the whole run</h2><details><summary>The calls and faults before shrinking</summary>${body}</details>`
+    : `<h2 id="tested">What was tested</h2>${body}`;
 }
 
 function excusedTable({ excusedFailures = [] }: Account): string {

@@ -43,13 +43,18 @@ export function causePartsOf(run: PicturedRun, shrunk: PicturedRun | undefined):
   });
   const links = others.map(({ cause }) => `<a href="#${causeAnchor(cause)}">${escapeHtml(cause)}</a>`);
   const known = run.causes?.flatMap((it) => (it.known === undefined ? [] : escapeHtml(it.cause))) ?? [];
+  const change = (shrunk ?? run).shrinking?.cause;
   return {
     topAnchor: top && causeAnchor(top.cause),
     note: [
       top?.circumstance || top?.violation.identity
-        ? quietNote(`Cause: ${shrunkCauseOf(top.cause, shrunk ?? run)}`)
+        ? quietNote(
+            `Signature, by which Faultline groups and accepts failures: ${shrunkCauseOf(top.cause, shrunk ?? run)}`,
+          )
         : "",
-      (shrunk ?? run).shrinking?.cause ? quietNote(`Note: ${slipText("plan.json in the folder of this page")}.`) : "",
+      change !== undefined && !change.isSameRule
+        ? quietNote(`Note: ${slipText("plan.json in the folder of this page")}.`)
+        : "",
       known.length === 0 ? "" : `<p class="finding"><b>Known, and so excused:</b> ${known.join(" · ")}</p>`,
       links.length === 0
         ? ""

@@ -36,7 +36,7 @@ export function checkSection(
     isCutShort && /^(?:invariants|crashes)$/.test(checks[0]?.name ?? "")
       ? '<p class="quiet">The run ended at this violation, so no other check ran. The timeline ends there too.</p>'
       : "",
-    ...undecidedBlocks(withVerdict("unknown")),
+    ...undecidedBlocks(withVerdict("unknown"), withVerdict("violated").length > 0),
     holdingTable(withVerdict("holds").filter(hasEvidence)),
   ].join("\n");
 }
@@ -118,10 +118,12 @@ const linkTo = (hash: string, text: string): string =>
 
 const namesOf = (checks: readonly CheckResult[]): string => escapeHtml(checks.map(({ name }) => name).join(", "));
 
-function undecidedBlocks(checks: readonly CheckResult[]): string[] {
-  return [...Map.groupBy(checks, ({ detail }) => detail)].map(
-    ([reason, group]) =>
-      `<div class="violation unknown"><span class="word unknown">? ${namesOf(group)}</span> <span class="quiet">undecided, which counts as failed</span><p>${escapeHtml(reason)}</p></div>`,
+/** A violation leaves other checks without the order of writes that they need, which is no further failure. */
+function undecidedBlocks(checks: readonly CheckResult[], isViolated: boolean): string[] {
+  return [...Map.groupBy(checks, ({ detail }) => detail)].map(([reason, group]) =>
+    isViolated && group.every(({ needs }) => needs !== undefined)
+      ? `<p class="quiet">The violation leaves ${namesOf(group)} undecided: ${escapeHtml(reason)}</p>`
+      : `<div class="violation unknown"><span class="word unknown">? ${namesOf(group)}</span> <span class="quiet">undecided, which counts as failed</span><p>${escapeHtml(reason)}</p></div>`,
   );
 }
 

@@ -235,7 +235,7 @@ function detailSections(run: PicturedRun, { shrunk, file }: PageExtras): string[
     hasEvents && file?.hasTimes !== false ? operationSection(pairOperations(history), { label, sharesMachine }) : "",
     checkSection(shownChecksOf(shown), history, { told, label }),
     faultSection(faultEventsOf(history), label, shown),
-    accountSection(account, [], whole),
+    accountSection(account, [], { showsShrunk: shrunk !== undefined }),
     untestedSection(untested, whole),
   ];
 }

@@ -15,6 +15,14 @@ export type DecideKey = (isChosen: (read: Op) => boolean) => Decision;
 
 /** The calls of the violation end with the blamed read, or with the last of the reads that disagree. */
 export function violationOfReplacedRead(found: ReplacedRead, decide: DecideKey): Violation {
+  const violation = blamingReads(found, decide);
+  const { read, writer } = found;
+  if (writer === undefined || writer.outcome === "ok" || !violation.suspects?.includes(read.id)) return violation;
+  const twice = `it is also possible that call ${writer.id}, whose outcome is unknown, took effect twice`;
+  return { ...violation, text: `${violation.text}; ${twice}` };
+}
+
+function blamingReads(found: ReplacedRead, decide: DecideKey): Violation {
   const { read, witness, replacing, overwrite } = found;
   if (overwrite !== undefined) return ofOverwrittenValue(found, overwrite);
   const calls = [witness ?? [], replacing.op, read].flat();
@@ -46,15 +54,25 @@ function ofOverwrittenValue({ read, value, writer, newest }: ReplacedRead, overw
   };
 }
 
-function ofDisagreement({ read, writer, newest }: ReplacedRead, calls: readonly Op[], decide: DecideKey): Violation {
+function ofDisagreement(
+  { read, value, writer, newest }: ReplacedRead,
+  calls: readonly Op[],
+  decide: DecideKey,
+): Violation {
   const reads = calls.filter(isRead);
   const [odd, other] = reads.filter((suspect) => decide((it) => it !== suspect).verdict === "holds");
-  const remark =
-    odd !== undefined && other === undefined
-      ? `without call ${odd.id}, the calls on this key fit one order`
-      : "the history does not show which read is wrong";
+  const isOddKnown = odd !== undefined && other === undefined;
+  const remark = isOddKnown
+    ? `without call ${odd.id}, the calls on this key fit one order`
+    : "the history does not show which read is wrong";
   const text = `${calls.map(resultText).join(", then ")}; no order explains all of these; ${remark}`;
-  return violationOf(text, idsOf([writer, ...calls, newest.op, read]), reads);
+  const violation = violationOf(text, idsOf([writer, ...calls, newest.op, read]), reads);
+  if (isOddKnown && odd !== read) return violation;
+  const expected = `${foundText(newest.value)}, or a newer value, if the earlier reads are right`;
+  return {
+    ...violation,
+    wrongAnswer: { call: read.id, expected, received: `${foundText(value)}, in call ${read.id}` },
+  };
 }
 
 /** A call that occurs twice keeps its last position, because a cause names the faults between the last two calls. */

@@ -14,6 +14,9 @@ export interface FileCall {
   readonly member: string;
   readonly call: "write" | "resize" | "sync" | "directorySync" | "create" | "rename" | "remove" | "read";
   readonly file: FileKind | "other";
+  /** Absent if the world does not tell it. A rename also has its old path. */
+  readonly path?: string;
+  readonly from?: string | undefined;
 }
 
 /** These calls meet no fault of the disk, but a kill keeps their effect. "ipc" stands for those of System V. */
@@ -99,6 +102,7 @@ class MemberFaults {
   readonly delayed = new Set<(goesOn: boolean) => void>();
 }
 
+type OnTrap = (id: number, call: FileCall) => void;
 type OnUse = (member: string, what: keyof DiskUse) => void;
 /** Called when a slow disk delays a call. The result is called when that call goes on in a running process. */
 type OnDelay = (member: string) => () => void;
@@ -109,7 +113,7 @@ export class CallFaults {
   /** The call that each sprung trap holds. */
   readonly #held = new Map<number, { readonly member: string; readonly end: (goesOn: boolean) => void }>();
   readonly #later: Later;
-  readonly #onTrap: (id: number, member: string) => void;
+  readonly #onTrap: OnTrap;
   readonly #onUse: OnUse | undefined;
   readonly #onDelay: OnDelay | undefined;
 
@@ -117,7 +121,7 @@ export class CallFaults {
    * @param onTrap called when `pass` holds a call
    * @param onUse called before the member learns the result of its call
    */
-  constructor(later: Later, onTrap: (id: number, member: string) => void, onUse?: OnUse, onDelay?: OnDelay) {
+  constructor(later: Later, onTrap: OnTrap, onUse?: OnUse, onDelay?: OnDelay) {
     this.#onDelay = onDelay;
     this.#onUse = onUse;
     this.#later = later;
@@ -160,7 +164,7 @@ export class CallFaults {
   ): DiskError | TreeError | undefined {
     const spring = (when: Trap["when"]): void => {
       const trap = this.springTrap(call, when);
-      if (trap !== undefined) this.#onTrap(trap.id, call.member);
+      if (trap !== undefined) this.#onTrap(trap.id, call);
     };
     spring("before");
     if (!this.#of(call.member).isAttached) return "EIO";
@@ -261,7 +265,7 @@ export class CallFaults {
     if (trap === undefined) end(true);
     else {
       this.#held.set(trap.id, { member: call.member, end });
-      this.#onTrap(trap.id, call.member);
+      this.#onTrap(trap.id, call);
     }
   }
 

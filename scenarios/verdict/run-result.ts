@@ -107,7 +107,12 @@ export interface RunResult<Kind = Plan> {
     /** The command that goes on, if a limit has ended the shrinking. */
     readonly continuation?: string;
     /** Set if the shrunk run shows the bug with another cause, such as one with fewer faults. */
-    readonly cause?: { readonly before: string; readonly after: string };
+    readonly cause?: {
+      readonly before: string;
+      readonly after: string;
+      /** Both have the same rule, and the same error and place if they have any. */
+      readonly isSameRule?: true;
+    };
     /** The traits of the shrunk run's cause, or of its origin there. Absent: those of the run before shrinking. */
     readonly traits?: Traits;
   };

@@ -57,3 +57,7 @@ export function relatedCallsOf(
 }
 
 export const overlapRemark = "which overlaps the wrong call";
+
+/** The overlap comes first, because it can show a race, and the rest holds only in one order of the two calls. */
+export const withOverlap = (remark: string): string =>
+  `${overlapRemark}, and ${remark.replace(/^the /, "is the ").replace(/^which /, "")}`;

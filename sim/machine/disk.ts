@@ -361,7 +361,7 @@ export class Disk {
     // If the new name of a rename does not show the kind of the file, the old name may.
     const kind = fileKindOf(path);
     const file = kind === "other" && change.from !== undefined ? fileKindOf(change.from) : kind;
-    const made: FileCall = { member: name, call, file };
+    const made: FileCall = { member: name, call, file, path, from: change.from };
     const spreadUs = Math.floor((syncMs.max - syncMs.min) * 1_000);
     const isSync = call === "sync" || call === "directorySync";
     const latencyNs = isSync ? Math.ceil(syncMs.min * nsPerMs) + this.#syncRandom.below(spreadUs + 1) * nsPerUs : 0;

@@ -3,7 +3,7 @@
  */
 
 import { assert, type Random } from "../../core/index.ts";
-import { ruleOf } from "../../scenarios/disk/call-faults.ts";
+import { type FileCall, ruleOf } from "../../scenarios/disk/call-faults.ts";
 import type { Fault, FaultOf, Interrupt, LinkParameters } from "../../scenarios/plan/faults/faults.ts";
 import { isMessageFault } from "../../scenarios/plan/faults/faults.ts";
 import { type CriticalMoment, isDiskMoment } from "../../scenarios/plan/faults/moments.ts";
@@ -221,10 +221,11 @@ export class GuestMachines implements Machines {
   }
 
   /** A disk holds a call of that member. */
-  noticeTrap(id: number, member: string): void {
+  noticeTrap(id: number, call: FileCall): void {
+    const { member } = call;
     const process = this.#server.nodes[this.names.indexOf(member)]?.process;
     const inCall = process?.cannotBeHeld && process.isRunning && { makeAtOnce: this.#killAtOnce };
-    this.#traps[id]?.({ member, release: () => this.#stage.diskFaults.removeTrap(id), ...inCall });
+    this.#traps[id]?.({ member, call, release: () => this.#stage.diskFaults.removeTrap(id), ...inCall });
   }
 
   endWaits(): Work {

@@ -149,7 +149,7 @@ export class GuestWorld<Described extends GuestServer = GuestServer> implements 
     const diskUses = new DiskUses();
     const diskFaults = new CallFaults(
       timeline.later,
-      (id, member) => this.#machines?.noticeTrap(id, member),
+      (id, call) => this.#machines?.noticeTrap(id, call),
       (member, what) => diskUses.note(member, what, timeline.nowMs),
       (member) => {
         const fromMs = timeline.nowMs;

@@ -35,7 +35,7 @@ const { values, positionals } = parseArgs({
 /** Stops a search that must fail when it has broken its check. The seconds include the start and the run without faults. */
 async function measure([target, violates]: (typeof rows)[number]): Promise<void> {
   const expected = violates === undefined ? "holds" : "violated";
-  const failure = new RegExp(`^cause +${violates ?? ""}`);
+  const failure = new RegExp(`^cause +(?:signature: )?${violates ?? ""}`);
   const out = join(root, "reports/out/stores", target.replace(/\W/g, "-"));
   rmSync(out, { recursive: true, force: true });
   const flags = [

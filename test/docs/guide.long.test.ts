@@ -24,7 +24,7 @@ test("the guide leads from a finding to its repair", { timeout: 900_000 }, async
   const found = faultline(first);
   expect([found.status, found.stdout]).toEqual([
     1,
-    expect.stringMatching(/cause +(?:durable: lost-write|linearizable: stale-read) after a power loss/),
+    expect.stringMatching(/cause +signature: (?:durable: lost-write|linearizable: stale-read) after a power loss/),
   ]);
   expect(found.stdout).toMatch(/the rename of .* undone, because \/data was not synced/);
 

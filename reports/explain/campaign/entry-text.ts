@@ -30,14 +30,17 @@ function linesOfEntry(entry: Cause, how: { readonly hidesSteps: boolean }, notSh
   const triggers = [...new Set(twins.map(({ trigger }) => trigger))].join(", ").replaceAll(", after ", ", ");
   const seeds = areAtPoints(runs) ? "" : `: ${seedsText([example, ...runs.filter((run) => run !== example)])}`;
   const others = harms.filter((harm) => !sideEffects.includes(harm));
-  const isTwin = (harm: string): boolean => twins.some(({ cause }) => harm.startsWith(cause));
+  // A consequence names no run, so its faults would seem to be those of the shrunk one.
+  const isDetail = (harm: string): boolean =>
+    twins.some(({ cause }) => harm.startsWith(cause)) ||
+    (example.summary.shrinking !== undefined && entry.causes.some(({ cause }) => cause === harm));
   return linesOfFinding(
     example.summary,
     example.directory,
     [
       ...linesOfHarms(sideEffects, Infinity),
-      ...linesOfHarms(others.filter((harm) => !isTwin(harm))),
-      ...details(linesOfHarms(others.filter(isTwin), Infinity)),
+      ...linesOfHarms(others.filter((harm) => !isDetail(harm))),
+      ...details(linesOfHarms(others.filter(isDetail), Infinity)),
       ...details(
         row("note", `seen in ${runsText(entry)}${seeds}${triggers && `; also ${triggers}`}`),
         runs.length === 1,

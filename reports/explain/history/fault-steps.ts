@@ -19,7 +19,8 @@ import { isSleepOf } from "../../../scenarios/search/shrink/made-plan.ts";
 import { faultPeriodsOf } from "../../../scenarios/verdict/fault-periods.ts";
 import type { StoryStep } from "../../../scenarios/verdict/run-result.ts";
 import { crashesIn, crashTextOf, jointCrashMs } from "../../../scenarios/verdict/signature/crashes.ts";
-import { idleFaultsOf, replacedAtOnce } from "./idle-faults.ts";
+import { durationText } from "../../host/html.ts";
+import { idleFaultsOf, interruptsBehind, replacedAtOnce } from "./idle-faults.ts";
 import { faultsNear, type Span } from "./near-faults.ts";
 import { titlesIn } from "./node-titles.ts";
 
@@ -89,11 +90,13 @@ export function faultSteps(history: readonly HistoryEvent[], choice: FaultChoice
     const fault = sources.get(event);
     return skipsLosses && fault && "powerLoss" in fault ? { ...fault, powerLoss: event.powerLoss === true } : fault;
   };
+  const moments = interruptsBehind(history);
   const all = new Set([...told, ...listed]);
   return events
     .filter((event) => all.has(event))
     .map((event) => {
-      const text = textOf(titled(event), madeOf(event));
+      const [made, moment] = [titled(event), moments.get(event)];
+      const text = textOf(made, madeOf(event), moment && momentText(titled(moment), made));
       return { atMs: event.atMs, kind: "fault", text, ...(!told.has(event) && { isDetail: true }) };
     });
 }
@@ -173,10 +176,18 @@ function lastStallsOf(
   return [...stalls.filter((it) => atPlaces.has(it)).slice(-stallsMax), ...lastsBy((it) => sources.get(it))];
 }
 
-function textOf(event: FaultEvent, planned: Fault | undefined): string {
+/** It follows the text of the fault, for example " as it is about to rename a file". */
+function momentText({ atMs, members, detail }: FaultEvent, made: FaultEvent): string {
+  const what = `${members}` === `${made.members}` ? detail : detail.replace(/^it\b/, () => `${members}`);
+  const laterMs = made.atMs - atMs;
+  if (laterMs >= 1) return `, ${durationText(laterMs)} after the moment when ${what}`;
+  return ` ${detail.startsWith("it has ") ? "when" : "as"} ${what}`;
+}
+
+function textOf(event: FaultEvent, planned: Fault | undefined, moment = ""): string {
   const { fault, members = [], result, detail, powerLoss } = event;
   const loss = powerLoss && lossText(event);
-  if (result === "done") return `${faultText(event, planned)}${loss ? ` (${loss})` : ""}`;
+  if (result === "done") return `${faultText(event, planned)}${moment}${loss ? ` (${loss})` : ""}`;
   const place = members.length === 0 ? "" : ` at ${members.join(", ")}`;
   const name = planned?.fault === "operation" ? planned.name : undefined;
   // The operation has failed, or its node was down.

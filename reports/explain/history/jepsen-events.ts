@@ -1,6 +1,5 @@
 /*
- * The calls of a Jepsen history as the events that a page shows. All calls go to one lane, because such a history does not
- * say which member answered.
+ * The calls of a Jepsen history as the events that a page shows. The calls without a `:node` share one lane.
  */
 import type { DescribedCall, JepsenCalls } from "../../../scenarios/check/jepsen/calls.ts";
 import type { Mask } from "../../../scenarios/secrets/mask.ts";
@@ -31,7 +30,7 @@ export function shownEventsOfJepsen(
 type Placed = readonly [position: number, event: ShownEvent];
 
 function eventsOf(
-  { id, process, f, request, answer, outcome, call, ret, callMs, retMs }: DescribedCall,
+  { id, process, f, node, key, request, answer, outcome, call, ret, callMs, retMs }: DescribedCall,
   client: number,
   mask: Mask,
 ): Placed[] {
@@ -40,15 +39,26 @@ function eventsOf(
     ? { client: Number(process) }
     : { client: -client, caller: mask(`process ${process}`) };
   const text = (): string => {
-    const value = request();
-    return mask(value === "nil" ? f : `${f} ${value}`);
+    const [value, name] = [request(), key()];
+    return mask(`${f}${value === "nil" ? "" : ` ${value}`}${name === undefined ? "" : ` on key ${name}`}`);
   };
   const called: Placed = [
     call,
-    { type: "call", id, ...caller, noun: "process", member: storeLane, atMs: callMs ?? call, kind: f, request: text },
+    {
+      type: "call",
+      id,
+      ...caller,
+      noun: "process",
+      member: node === undefined ? storeLane : mask(node),
+      atMs: callMs ?? call,
+      kind: f,
+      request: text,
+    },
   ];
   if (ret === undefined || outcome === "open") return [called];
   const shown = outcomes[outcome];
-  const answerText = (): string => (outcome === "ok" ? mask(answer()) : shown);
+  // The answer to a write repeats its request.
+  const isEcho = (): boolean => f !== "read" && answer() !== "nil" && answer() === request();
+  const answerText = (): string => (outcome === "ok" && !isEcho() ? mask(answer()) : shown);
   return [called, [ret, { type: "return", id, atMs: retMs ?? ret, outcome: shown, answer: answerText }]];
 }

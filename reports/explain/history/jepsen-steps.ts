@@ -11,7 +11,7 @@ import type { TimedStep } from "./fault-steps.ts";
 import { shownEventsOfJepsen } from "./jepsen-events.ts";
 import { faultsNear } from "./near-faults.ts";
 import { pairOperations } from "./pairs.ts";
-import { callerOf } from "./shown-history.ts";
+import { callerOf, storeLane } from "./shown-history.ts";
 
 /** The timeline still marks all calls of a larger violation. */
 const callsMax = 16;
@@ -41,7 +41,8 @@ export function storyOfJepsen(calls: JepsenCalls, violation: Violation | undefin
       ),
     ...pairs.map(({ call, returned }): TimedStep => {
       const remark = remarkOn(call.id, violation);
-      const text = `${unit} ${call.id}, ${callerOf(call)}: ${call.request()} → ${returned?.answer() ?? "no answer"}${remark ? `, ${remark}` : ""}`;
+      const place = call.member === storeLane ? "" : ` at ${call.member}`;
+      const text = `${unit} ${call.id}, ${callerOf(call)}${place}: ${call.request()} → ${returned?.answer() ?? "no answer"}${remark ? `, ${remark}` : ""}`;
       return { atMs: call.atMs, kind: "call", text, call: call.id, ...(ids.has(call.id) && { isEvidence: true }) };
     }),
   ];

@@ -14,7 +14,7 @@ import { isPolled, pollLagMsMax, startsAsFollower } from "./polled-roles.ts";
 
 const electionsMax = 2;
 const winsElection =
-  /entering leader state|bec[ao]mes? (?:the )?leader|is (?:now )?(?:the )?(?:new )?[\w ]*leader|elected|election won/i;
+  /entering leader state|bec[ao]mes? (?:the )?leader|is (?:now )?(?:the )?(?:new )?[\w ]*leader|elected|election won|(?<![a-z] ?)leader (?:in|of|for|at) term/i;
 
 interface Elections {
   readonly toMs: number;
@@ -60,8 +60,7 @@ function polledStep({ atMs, member, term }: RoleEvent, sinceMs: number, trace: r
   );
   if (line !== undefined)
     return { atMs: line.atMs, logLine: line.logLine, text: `becomes the leader, and ${quotationOf(line.text)}` };
-  const since = atMs > 0 ? "; it may have been so for a while" : "";
-  return { atMs, text: `answers that it is the leader${term > 0 ? ` of term ${term}` : ""}${since}` };
+  return { atMs, text: `answers that it is the leader${term > 0 ? ` of term ${term}` : ""}` };
 }
 
 const running = "running";

@@ -22,6 +22,7 @@ import {
   extraLegend,
   firstViolationOf,
   linesOfOutputs,
+  ownTimesLegend,
   shortened,
   withShortLeases,
 } from "../../explain/explanation.ts";
@@ -153,6 +154,7 @@ export function pictureOf(run: PicturedRun, { rowsMax = 30 } = {}): Markup {
   const beside = [
     (steps.length > 0 || order === undefined) &&
       stepList(steps, ranCommands(run) ? new Set() : foldedSteps(steps), ownTimes),
+    ownTimes && element("p", { class: "quiet" }, ownTimesLegend),
     order && orderList(order, steps.length, violation?.calls ?? []),
   ];
   return element("div", { class: "picture" }, figure, explanation !== undefined && element("aside", {}, beside));

@@ -57,8 +57,9 @@ function besideOldValues(context: CheckContext, first: Violation): Findings {
     const violation = violationOfReplacedRead(it, deciderOfKey(context, it.read.step.low));
     const order = violation.suspects?.every((id) => first.calls.includes(id)) ? first.order : undefined;
     const remark = it.overwrite === undefined ? "" : remarkOnCrashes(context.history, it);
-    // The search knows each value that was legal.
-    const { wrongAnswer } = first.wrongAnswer?.call === violation.wrongAnswer?.call ? first : violation;
+    // The search knows each value that was legal, but it takes the earlier reads to be right.
+    const isSameRead = violation.suspects?.length === 1 && first.wrongAnswer?.call === violation.wrongAnswer?.call;
+    const { wrongAnswer } = isSameRead ? first : violation;
     return {
       ...violation,
       text: `${violation.text}${remark}`,

@@ -1,12 +1,13 @@
 /*
  * The calls of a Jepsen history, whatever its workload is. It pairs each call with its return as the events arrive, and
- * keeps twelve integers for each call.
+ * keeps thirteen integers for each call.
  */
 
 import { enlarged } from "../../history/integer-lists.ts";
 import { never } from "../../history/operations.ts";
 import { type EdnValue, EdnValues, nil } from "../../history/text/edn-values.ts";
 import { FormatError, shorten } from "../../history/text/records.ts";
+import { nemesisValueText, nodeName } from "./nodes.ts";
 import { StepReader } from "./steps.ts";
 
 export type EventType = "invoke" | "ok" | "fail" | "info";
@@ -20,6 +21,8 @@ export interface JepsenEvent {
   readonly f: EdnValue;
   /** The field `:key`; nil if there is none. */
   readonly key: EdnValue;
+  /** The field `:node`. */
+  readonly node?: EdnValue;
   readonly value: EdnValue;
   /** The event has no value at all, so `value` is nil. */
   readonly lacksValue: boolean;
@@ -43,6 +46,9 @@ export interface DescribedCall {
   readonly id: number;
   readonly process: string;
   readonly f: string;
+  /** Undefined if the history names none. */
+  readonly node: string | undefined;
+  readonly key: () => string | undefined;
   readonly request: () => string;
   /** Only if the outcome is "ok". */
   readonly answer: () => string;
@@ -62,7 +68,7 @@ export interface NemesisEvent {
 }
 
 const column = { line: 0, process: 1, f: 2, key: 3, request: 4, answer: 5, outcome: 6, call: 7, ret: 8 } as const;
-const [callMsColumn, retMsColumn, retLineColumn, rowLength] = [9, 10, 11, 12];
+const [callMsColumn, retMsColumn, retLineColumn, nodeColumn, rowLength] = [9, 10, 11, 12, 13];
 const noTime = -1;
 /** A page cannot show more. */
 const nemesisEventsMax = 10_000;
@@ -105,7 +111,7 @@ export class JepsenCalls {
 
   /** @throws FormatError if the event does not fit the open call of its process */
   add(event: JepsenEvent): void {
-    const { line, process, type, f } = event;
+    const { line, process, type, f, node = nil } = event;
     const position = this.#events++;
     const isClient = (process >= 0 || process === nil) && type !== "invoke";
     if (this.length === 0 && isClient) this.hasOnlyReturns = new StepReader(this.values).isTransaction(event.value);
@@ -138,6 +144,7 @@ export class JepsenCalls {
       this.#rows[row + column.ret] = position;
       this.#rows[row + retMsColumn] = this.#msOf(event);
       this.#rows[row + retLineColumn] = line;
+      if (node !== nil) this.#rows[row + nodeColumn] = node;
       this.#open.set(process, -1);
     } else {
       const [name, has] = [
@@ -240,11 +247,14 @@ export class JepsenCalls {
   at(index: number): DescribedCall {
     const { values } = this;
     const [outcome, key, request] = [this.outcome(index), this.key(index), this.request(index)];
+    const node = this.#cell(index, nodeColumn);
     return {
       id: this.id(index),
       process: this.lacksProcesses ? "0" : values.text(this.process(index)),
       f: this.f(index) === nil ? "txn" : this.name(index),
-      request: () => (key === nil ? values.text(request) : `[${values.text(key)} ${values.text(request)}]`),
+      node: node === nil ? undefined : nodeName(values, node),
+      key: () => (key === nil ? undefined : values.text(key)),
+      request: () => values.text(request),
       answer: () => values.text(this.answer(index)),
       outcome,
       call: this.call(index),
@@ -289,7 +299,7 @@ export class JepsenCalls {
   #addNemesis(event: JepsenEvent, position: number): void {
     if (this.nemesis.length >= nemesisEventsMax) return;
     const { f, value } = event;
-    const words = value === nil ? [] : [this.values.text(value).slice(0, nemesisLengthMax)];
+    const words = value === nil ? [] : [nemesisValueText(this.values, value).slice(0, nemesisLengthMax)];
     const call =
       this.#nemesisCall?.f === f && this.#nemesisCall.process === event.process ? this.nemesis.pop() : undefined;
     this.#nemesisCall = call === undefined ? { f, process: event.process } : undefined;
@@ -309,6 +319,7 @@ export class JepsenCalls {
     rows[row + column.process] = event.process;
     rows[row + column.f] = event.f;
     rows[row + column.key] = event.key;
+    rows[row + nodeColumn] = event.node ?? nil;
     rows[row + column.request] = event.value;
     rows[row + column.call] = position;
     rows[row + callMsColumn] = this.#msOf(event);

@@ -43,6 +43,7 @@ export function jsonEvents(calls: Pick<JepsenCalls, "values" | "add">): JsonSink
       type,
       f,
       key,
+      node: values.ofJson(fields["node"]),
       value,
       lacksValue: fields["value"] === undefined,
       timeNs: Number(time) >= 0 ? Number(time) : undefined,
@@ -117,7 +118,7 @@ export class EdnEvents implements RecordReader {
       if (reader.peek() === endOfText) reader.value(false);
       throw new FormatError(line, `${eventExample}, got ${reader.excerpt}`);
     }
-    let [process, f, key] = [nil, nil, nil];
+    let [process, f, key, node] = [nil, nil, nil, nil];
     let value: EdnValue | undefined;
     let typeName: string | undefined;
     let isFinal = false;
@@ -130,6 +131,7 @@ export class EdnEvents implements RecordReader {
       else if (name === ":f") f = reader.value(true);
       else if (name === ":value") value = reader.value(true);
       else if (name === ":key") key = reader.value(true);
+      else if (name === ":node") node = reader.value(true);
       else if (name === ":final?") isFinal = this.#calls.values.text(reader.value(true)) === "true";
       else if (name === ":time" && reader.peek() >= 48 && reader.peek() <= 57) timeNs = Number(reader.token());
       else reader.value(false);
@@ -149,6 +151,7 @@ export class EdnEvents implements RecordReader {
       type,
       f,
       key,
+      node,
       value: value ?? nil,
       lacksValue: value === undefined,
       timeNs,

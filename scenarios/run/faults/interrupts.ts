@@ -3,7 +3,7 @@
  * moment lasts less than a millisecond, so a fault at a random time rarely meets it. Each world reports the moments that
  * it can see.
  */
-import type { Trap } from "../../disk/call-faults.ts";
+import type { FileCall, Trap } from "../../disk/call-faults.ts";
 import type { Fault, Interrupt } from "../../plan/faults/faults.ts";
 import { faultsOfInterrupt } from "../../plan/faults/interrupt-faults.ts";
 import { type CriticalMoment, criticalMoments, type DiskMoment } from "../../plan/faults/moments.ts";
@@ -19,6 +19,8 @@ export interface InterruptWorld extends Pick<FaultWorld, "nowMs" | "later" | "ma
 /** A member at its moment. */
 export interface Occasion {
   readonly member: string;
+  /** For a moment of a disk. */
+  readonly call?: FileCall;
   /** Lets a member go on that is held in a call. It may be called again. */
   readonly release?: () => void;
   /** Offered a fault of this member without delay. Returns true if it has made the fault within the member's step. */
@@ -50,6 +52,15 @@ export const diskTraps: { readonly [Moment in DiskMoment]: Omit<Trap, "id" | "co
 
 /** A member that is held in a call cannot shut down or defragment, and stops for SIGSTOP only after the call. */
 const needRunningMember: readonly Interrupt["by"][] = ["pause", "terminate", "defragment"];
+
+/** Names the file if the world knows it. */
+function momentText(moment: CriticalMoment, { call, path, from }: Partial<FileCall> = {}): string {
+  const text = criticalMoments[moment];
+  if (path === undefined) return text;
+  const files = call === "rename" ? `${from ?? "a file"} to ${path}` : path;
+  const unnamed = /a (?:file|directory)$/;
+  return unnamed.test(text) ? text.replace(unnamed, () => files) : `${text} (${files})`;
+}
 
 export class Interrupts {
   readonly #world: InterruptWorld;
@@ -92,7 +103,7 @@ export class Interrupts {
     const { member, release } = occasion;
     const cancellations = this.#cancellations;
     const aim = (name: string | undefined): void => {
-      const detail = `it ${criticalMoments[after]}${name === undefined ? `, but there is no ${target}` : ""}`;
+      const detail = `it ${momentText(after, occasion.call)}${name === undefined ? `, but there is no ${target}` : ""}`;
       this.#world.record(interrupt, { member, detail, skipped: name === undefined });
       if (name !== undefined) this.#make(interrupt, name, occasion, () => cancellations !== this.#cancellations);
     };

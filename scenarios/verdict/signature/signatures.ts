@@ -166,7 +166,7 @@ export function sameBugIn(other: CheckedRun, run: CheckedRun, cause: string): st
 /** A campaign shrinks one run for each value of this key. Its report joins further causes by their traits. */
 export const groupOfCause = ({ cause, mechanism }: Pick<RunCause, "cause" | "mechanism">): string => mechanism ?? cause;
 
-type Focused = Pick<RunResult, "causes"> | undefined;
+type Focused = Pick<RunResult, "causes" | "checks"> | undefined;
 
 /** Returns what the shrunk run says about the first cause. In a large run, a later write can hide the loss behind a stale read. */
 export function shrunkEvidenceOf({ found, shrunk }: { readonly found: Focused; readonly shrunk: Focused }) {
@@ -178,7 +178,16 @@ export function shrunkEvidenceOf({ found, shrunk }: { readonly found: Focused; r
     return origin === undefined ? harm : rootOf(origin);
   };
   const { cause, traits = traitsOfText(cause) } = rootOf(own);
-  return { traits, ...(before !== own.cause && { cause: { before, after: own.cause } }) };
+  const isSameRule = firstRuleIn(found) === firstRuleIn(shrunk);
+  const change = { before, after: own.cause, ...(isSameRule && { isSameRule }) };
+  return { traits, ...(before !== own.cause && { cause: change }) };
+}
+
+/** The first cause without its faults. */
+function firstRuleIn(run: Focused): string | undefined {
+  const [cause] = run?.causes ?? [];
+  const symptom = run && cause && symptomOfCause(cause, run);
+  return cause?.trigger === undefined ? symptom : symptom?.replace(`, ${cause.trigger}`, "");
 }
 
 /** Returns the cause as the shrunk run has it, because reports show it beside the steps of that run. */

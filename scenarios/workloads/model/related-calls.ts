@@ -3,7 +3,7 @@
  * output differ back through the longest legal order, and also the states in which each output was right.
  */
 import { cutJson } from "../json.ts";
-import { lastPeriodOf, overlapRemark, type RelatedCall, relatedCallsOf } from "../wrong-answer.ts";
+import { lastPeriodOf, overlapRemark, type RelatedCall, relatedCallsOf, withOverlap } from "../wrong-answer.ts";
 import { type Order, unlessRefused, type WrongOutput } from "./expected-outputs.ts";
 import type { Model, ModelCall } from "./rules.ts";
 
@@ -30,13 +30,15 @@ export function relatedCallsIn(
   const ofExtra = extra.flatMap((value): Found[] => {
     const { began, ended } = periodOfValue(value) ?? {};
     return [
-      [began, `the source of the received ${cutJson(value)}`],
-      [ended, `after which ${cutJson(value)} is gone`],
+      [began, sourceRemark(began, value, `the received ${cutJson(value)}`)],
+      [ended, `after which the model no longer has ${cutJson(value)}`],
     ];
   });
-  const ofMissing = missing.map(
-    (value): Found => [periodOfValue(value)?.began, `the source of ${cutJson(value)}, which the answer lacks`],
-  );
+  const ofMissing = missing.map((value): Found => {
+    const { began } = periodOfValue(value) ?? {};
+    const name = expected.length > 0 ? `the expected ${cutJson(value)}` : cutJson(value);
+    return [began, sourceRemark(began, value, name)];
+  });
   const ofInput = valuesIn(JSON.stringify(wrong.input ?? null))
     .filter((value) => valuesIn(state).includes(value))
     .slice(0, 1)
@@ -62,18 +64,30 @@ export function relatedCallsIn(
     : undefined;
   const writes = all.filter((it) => it !== wrong && !model.isRead(it) && it.call < (wrong.ret ?? 0));
   const named = sources.flatMap(([call]) => call ?? []);
-  return relatedCallsOf([...sources, [lastRead, "the last right answer"], ...neighboursOf(wrong, named, writes)]).slice(
+  const told = sources.map(
+    ([call, remark = ""]): Found => [call, call && overlap(call, wrong) ? withOverlap(remark) : remark],
+  );
+  return relatedCallsOf([...told, [lastRead, "the last right answer"], ...neighboursOf(wrong, named, writes)]).slice(
     0,
     relatedMax,
   );
 }
+
+/** A call is not the source of a value that the model has computed, such as a sum. */
+function sourceRemark(call: ModelCall | undefined, value: string, name: string): string {
+  const isCarried = valuesIn(JSON.stringify([call?.input, call?.output])).includes(value);
+  return `${isCarried ? "the source of" : "after which the model has"} ${name}`;
+}
+
+const overlap = (it: ModelCall, other: ModelCall): boolean =>
+  it.call < (other.ret ?? other.call) && other.call < (it.ret ?? it.call + 1);
 
 /** The writes that overlap the evidence. If only a few others lie between its calls, also those. */
 function neighboursOf(wrong: ModelCall, sources: readonly ModelCall[], writes: readonly ModelCall[]): Found[] {
   const others = writes.filter((it) => !sources.includes(it));
   const overlapping = [wrong, ...sources].flatMap((call) =>
     others
-      .filter((it) => it.call < (call.ret ?? call.call) && call.call < (it.ret ?? it.call + 1))
+      .filter((it) => overlap(it, call))
       .map((it): Found => [it, call === wrong ? overlapRemark : `which overlaps call ${call.id}`]),
   );
   const first = Math.min(wrong.call, ...sources.map(({ call }) => call));

@@ -51,7 +51,7 @@ test.skipIf(whyNoStockEtcd !== undefined)(
   async () => {
     writeScenario();
     const first = await faultline(`${search} --target etcd --excuse known --shrink-s 2`);
-    expect(first.stdout).toContain("cause    watch: watch-progress-early");
+    expect(first.stdout).toContain("cause    signature: watch: watch-progress-early");
     expect(first.stdout).toMatch(/failed again in ([1-5]) of \1 drills?$/m);
     expect(first.code).toBe(1);
     const [, page = ""] =
@@ -74,7 +74,7 @@ test.skipIf(whyNoStockEtcd !== undefined)("with --no-keep-going, a search ends a
   writeScenario();
   const endless = search.replace("--search-s 1", "--search-s 1000000");
   const { code, stdout } = await faultline(`${endless} --target etcd --no-keep-going --no-shrink`);
-  expect([code, stdout]).toEqual([1, expect.stringContaining("cause    watch: watch-progress-early")]);
+  expect([code, stdout]).toEqual([1, expect.stringContaining("cause    signature: watch: watch-progress-early")]);
 });
 
 test.skipIf(whyNoStockEtcd !== undefined)(
@@ -83,7 +83,10 @@ test.skipIf(whyNoStockEtcd !== undefined)(
     writeScenario();
     const drill = "drill --from future.ts --seed 1 --target etcd --excuse known --out out";
     const cause = "watch: watch-progress-early";
-    expect(await faultline(drill)).toMatchObject({ code: 1, stdout: expect.stringContaining(`cause    ${cause}`) });
+    expect(await faultline(drill)).toMatchObject({
+      code: 1,
+      stdout: expect.stringContaining(`cause    signature: ${cause}`),
+    });
     expect(await faultline(drill)).toMatchObject({ code: 0, stdout: expect.stringContaining(`known cause: ${cause}`) });
     const textOf = (file: string): string => readFileSync(join(directory, "out", "future-1-etcd-2", file), "utf8");
     expect(textOf("junit.xml")).not.toContain("<failure");

@@ -145,7 +145,7 @@ test("a rule that breaks without faults is one entry, comes first, and is not sh
   ]);
   expect(stdout.match(/^failure .*(?:\n.+)+/gm)).toEqual([
     expect.stringMatching(
-      /cause +linearizable: [\w-]+\n.*3 runs, 3 signatures, also without any fault.*report +\S+store-trial-2/s,
+      /cause +signature: linearizable: [\w-]+\n.*3 runs, 3 signatures, also without any fault.*report +\S+store-trial-2/s,
     ),
     expect.stringMatching(/progress: no-progress\nnote +seen in 4 runs:/),
   ]);

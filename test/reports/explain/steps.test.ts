@@ -7,6 +7,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { LoggedRole } from "../../../chaos/drill/observe/member-logs.ts";
+import { faultSteps } from "../../../reports/explain/history/fault-steps.ts";
 import { memberLanes } from "../../../reports/explain/history/members.ts";
 import { shownHistoryOf } from "../../../reports/explain/history/shown-history.ts";
 import { storyOfHistory } from "../../../reports/explain/history-story.ts";
@@ -160,12 +161,29 @@ test("a step does not repeat itself with the detail of its fault", () => {
   expect(stepsOf(historyOf("real", events))).toEqual([
     "n1 is defragmented",
     "a defragmentation of n1, which began earlier, does not finish",
-    "n1 triggers a fault as it acknowledges a snapshot chunk",
-    "n1 is cut off from the other members",
+    "n1 is cut off from the other members, 10 ms after the moment when it acknowledges a snapshot chunk",
     "all links work again",
     "n2 is killed and its whole disk is rolled back",
     "n2 and n3 are started again",
   ]);
+});
+
+test("an interrupt and its fault are one step and one row, and a skipped interrupt is neither", () => {
+  const history = historyOf("sim", [
+    fault("interrupt", ["n1"], "it is about to rename /data/a to /data/b"),
+    fault("kill", ["n1"]),
+    fault("interrupt", ["n2"], "it has synced /data/b"),
+    { ...fault("pause", ["n2"]), planned: 0 },
+    fault("kill", ["n3"]),
+    { ...fault("interrupt", [], "it waited in vain until a member requests a vote"), result: "skipped" },
+  ]).map((event) => ({ ...event, atMs: 5 }));
+  const steps = faultSteps(history, { planned: [], isShrunk: true, member: undefined, fromMs: 0, toMs: 9 });
+  expect(steps.map(({ text }) => text)).toEqual([
+    "n1 is killed as it is about to rename /data/a to /data/b",
+    "n2 is paused",
+    "n3 is killed when n2 has synced /data/b",
+  ]);
+  expect(runEventsOf(shownHistoryOf(history)).filter(({ kind }) => kind === "fault")).toHaveLength(3);
 });
 
 test("a repair that changed nothing is in neither the steps nor the diagram", () => {

@@ -95,10 +95,16 @@ test("a polled role is no state, and the log gives the moment of an election tha
   expect(runEventsOf(shownHistoryOf([meta, ...lateLeader])).filter(({ belief }) => belief)).toEqual([]);
 });
 
+test.each([
+  ["leader in term 2", "n3 becomes the leader, and logs: leader in term 2"],
+  ["no leader in term 2", "n3 answers that it is the leader"],
+])("after the log line %j, the only step about the election is %j", (line, step) => {
+  const { texts } = explain(lateLeader, { calls: [2_715] }, [log(2_659, "n3", line)]);
+  expect(texts.filter((text) => text.includes("the leader"))).toEqual([step]);
+});
+
 test("without a log, the first poll after the evidence is a step", () => {
-  expect(explain(lateLeader, { calls: [2_715] }).texts.at(-1)).toBe(
-    "n3 answers that it is the leader; it may have been so for a while",
-  );
+  expect(explain(lateLeader, { calls: [2_715] }).texts.at(-1)).toBe("n3 answers that it is the leader");
 });
 
 test("a node that is started again is no longer down, although it tells no role", () => {

@@ -78,10 +78,26 @@ test("an item that returns has its push and its take, however many calls follow 
   expect(outputs).toEqual({ expected: "8", received: "7" });
   expect(evidence).toEqual([
     "push(7) → null, the source of the received 7",
-    "take() → 7, after which 7 is gone",
-    "push(8) → null, the source of 8, which the answer lacks",
+    "take() → 7, after which the model no longer has 7",
+    "push(8) → null, the source of the expected 8",
     "take() → 7",
   ]);
+});
+
+test("a call of the evidence says first that it overlaps the wrong call", () => {
+  expect(explainCalls(queue, [push(7), read("take", 7, { ret: 25 }), read("take", 7, { ret: 30 })]).evidence).toContain(
+    "take() → 7, which overlaps the wrong call, and after which the model no longer has 7",
+  );
+});
+
+test("no call is the source of a number that the model has computed", () => {
+  const counter: HistoryModel<number> = {
+    initial: 0,
+    calls: { add: { step: (sum, amount: number) => sum + amount }, get: { allows: (sum, _, it) => it === sum } },
+  };
+  expect(explainCalls(counter, [["add", 5, null], ["add", 3, null], read("get", 9)]).evidence).toContain(
+    "add(3) → null, after which the model has the expected 8",
+  );
 });
 
 test("an item of a failed call has that call", () => {
@@ -197,18 +213,38 @@ test("a stale read of Jepsen has its writes and the active fault, and counts the
     "The steps leave out 2 other faults and repairs.",
   ]);
   expect(texts).toEqual([
-    "write 1 → 1, the source of the received value",
-    "write 2 → 2, which replaces the received value",
+    "write 1 → ok, the source of the received value",
+    "write 2 → ok, which replaces the received value",
     "nemesis: :pause",
-    "write 3 → 3, the source of an expected value",
+    "write 3 → ok, the source of an expected value",
     "read → 1",
   ]);
 });
 
 test.each([
+  ['[:isolated {"n2" #{"n3" "n1"} "n1" #{"n2"} "n3" #{"n2"}}]', "n1 n3 | n2"],
+  ["{:a [:b :c] :b [:a :c] :c [:a :b]}", "a | b | c"],
+  ['{"n1" #{"n3"} "n2" #{} "n3" #{"n1"}}', '{"n1" #{"n3"} "n2" #{} "n3" #{"n1"}}'],
+  ['{"n1" :killed "n2" :killed}', '{"n1" :killed "n2" :killed}'],
+])("the steps of Jepsen name the nodes and the key, and write the grudge %s as %s", (grudge, groups) => {
+  const text = `{:process :nemesis, :type :info, :f :start, :value ${grudge}}
+    {:process 0, :type :invoke, :f :write, :value [14 1], :node "n1"}
+    {:process 0, :type :ok, :f :write, :value [14 1]}
+    {:process 1, :type :invoke, :f :read, :value [14 nil]}
+    {:process 1, :type :ok, :f :read, :value [14 2], :node "n2"}`;
+  const history = historyOfText("h.edn", text);
+  const { calls } = history.contents.type === "jepsen" ? history.contents : expect.unreachable();
+  expect(storyOfJepsen(calls, firstViolationOf(checkHistory(history))).map(({ text }) => text)).toEqual([
+    `nemesis: :start ${groups}`,
+    "line 2, process 0 at n1: write 1 on key 14 → ok, the source of an expected value",
+    "line 4, process 1 at n2: read on key 14 → 2",
+  ]);
+});
+
+test.each([
   [["add 2", "read nil 2", "add 3", "read nil 2"], "5", "2", "read → 2, the last right answer"],
-  [["add 1", "add 2", "read nil #{2}"], "a set with 1", "1 element without it", "add 1 → 1"],
-  [["add 1", "read nil [1_1]"], "1 only once", "2 elements with 1 twice", "add 1 → 1"],
+  [["add 1", "add 2", "read nil #{2}"], "a set with 1", "1 element without it", "add 1 → ok"],
+  [["add 1", "read nil [1_1]"], "1 only once", "2 elements with 1 twice", "add 1 → ok"],
 ])("the Jepsen history %j expects %s", (lines, expected, received, step) => {
   const { outputs, texts } = explainJepsen(lines);
   expect(outputs).toEqual({ expected, received });

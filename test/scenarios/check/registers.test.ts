@@ -286,6 +286,18 @@ test.each([
   expect(told?.steps.map(({ text }) => text).join()).toContain('put "k" = "A"');
 });
 
+test("reads that disagree have both outputs and keep their marks, and an unanswered write may have come twice", () => {
+  const history = [put("a", "unknown"), freshGet("a"), put("b"), freshGet("b"), freshGet("a")].flat();
+  const told = violationOf({ history, checks: resultsOf(["linearizable"], history) });
+  expect(told?.outputs).toEqual({
+    expected: '"b", or a newer value, if the earlier reads are right',
+    received: `"a", in call ${lastId}`,
+  });
+  expect(told?.sentence).toContain(`possible that call ${lastId - 4}, whose outcome is unknown, took effect twice`);
+  expect(told?.steps.filter(({ isWrong }) => isWrong)).toEqual([]);
+  expect(resultsOf(["linearizable"], [put("a"), put("b"), freshGet("a")])[0]?.detail).not.toContain("twice");
+});
+
 test("the property of blame rejects a right read, and a disagreement that a comparison decides", () => {
   const history = [overlap(put("A"), put("B")), swap("A", "C", false), freshGet("A"), freshGet("B")].flat();
   const [wrong, right] = [lastId - 1, lastId];

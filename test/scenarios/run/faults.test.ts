@@ -247,6 +247,17 @@ describe.each([0, 5])("on machines that answer after %i ms", (latencyMs) => {
     );
   });
 
+  test.each([
+    ["renameStarted", "rename", "is about to rename /data/a to /data/b"],
+    ["syncStarted", "sync", "starts a sync of /data/b"],
+    ["logWritten", "write", "writes to its log (/data/b)"],
+  ] as const)("the moment %s names its file", (after, call, text) => {
+    const { make, moments } = worldOf();
+    make(now.interrupt({ after, by: "kill" }));
+    moments[0]?.({ member: "n2", call: { member: "n2", call, file: "other", path: "/data/b", from: "/data/a" } });
+    expect(make()[0]).toBe(`interrupt n2 done: it ${text}`);
+  });
+
   test("an interrupt makes its fault and repair at its moment, and a healing cancels one that still waits", () => {
     const { make, moments } = worldOf();
     const interrupt = now.interrupt({ after: "renamed", by: "kill" });

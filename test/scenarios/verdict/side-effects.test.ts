@@ -98,7 +98,11 @@ test("the short reports name the side effect of an entry", () => {
   const campaign = judgeCampaign({ runs });
   const text = `late stall (3 runs with 2 signatures, such as ${template.scenario} 2)`;
   expect(linesOfEnding(campaign, {})).toEqual(
-    expect.arrayContaining(["cause    crash", expect.stringMatching(/^note +seen in 3 runs/), `cause    also ${text}`]),
+    expect.arrayContaining([
+      "cause    signature: crash",
+      expect.stringMatching(/^note +seen in 3 runs/),
+      `cause    also ${text}`,
+    ]),
   );
   expect(markdownOf(campaign)).toMatch(/late stall.*<details>/s);
   expect(githubAnnotationsOf(campaign)[0]).toContain(`with: ${text}`);

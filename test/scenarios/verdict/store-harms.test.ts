@@ -328,13 +328,34 @@ test("causes that shrink to the same one are one entry, which has the words of t
   const after = "durable: lost-write during a cut";
   const runs = [lossInCut().killOne(), lossInCut().killAll()].map((it) => shrunkRun(it, lossInCut()));
   expect(causesOf(runs).map(({ key }) => key)).toEqual([after]);
-  expect(causesOf(runs).flatMap(linesOfCause)).toContain(`cause    ${after}`);
-  expect(causesOf(runs.map((run) => ({ ...run, directory: "out" }))).flatMap(linesOfCause)).toContainEqual(
-    expect.stringMatching(/advice .*another bug.*faultline replay out\/plan.json$/),
-  );
+  expect(causesOf(runs).flatMap(linesOfCause)).toContain(`cause    signature: ${after}`);
   expect(causesOf(runs, undefined, { isSeparate: true }).map(({ key }) => key)).toEqual(
     runs.map(({ summary }) => summary.shrinking?.cause?.before),
   );
+});
+
+test("only a change of the rule warns that the shrunk run may show another bug", () => {
+  const linesOf = (found: Store) =>
+    causesOf([{ ...shrunkRun(found, lossInCut()), directory: "out" }]).flatMap(linesOfCause);
+  const warning = expect.stringMatching(/advice .*another bug.*faultline replay out\/plan.json$/);
+  expect(linesOf(lossInCut().killAll())).toContainEqual({ detail: warning });
+  expect(linesOf(staleIn("cut"))).toContainEqual(warning);
+});
+
+test("beside the steps of a shrunk run, the further violations of the whole run take one line without their faults", () => {
+  const found = store().put("a").put("b").killAll().get("a");
+  const lines = causesOf([shrunkRun(found, lossInCut())]).flatMap(linesOfCause);
+  expect(lines.filter((line) => typeof line === "string" && line.includes("also"))).toEqual([
+    expect.stringMatching(/^note +the run before shrinking also violates \w+$/),
+  ]);
+  expect(lines).toContainEqual({ detail: expect.stringMatching(/also violates \w+ before shrinking: /) });
+});
+
+test("a loss beside a fault that no signature blames does not deny that fault", () => {
+  const history = store().keeps().loses().end().history;
+  const slow = { type: "fault", atMs: 0, fault: "clogLinks", members: ["n1"], result: "done", detail: "" } as const;
+  const { checks } = store().keeps().loses().end();
+  expect(violationOf({ checks, history: history.toSpliced(1, 0, slow) })?.origin).not.toContain("No fault");
 });
 
 test("after a kill, the report of a lost write also shows the power loss that has changed the files of its node", () => {

@@ -32,7 +32,7 @@ const send = (message: DiskMessage): void => void process.send?.(message);
 const uses = new DiskUses();
 const faults = new CallFaults(
   (delayMs, work) => setTimeout(work, delayMs),
-  (id, member) => send({ type: "trapped", id, member }),
+  (id, { member }) => send({ type: "trapped", id, member }),
   (member, what) => {
     const atMs = Date.now();
     uses.note(member, what, atMs);

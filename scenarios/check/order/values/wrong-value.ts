@@ -11,6 +11,7 @@ import {
   overlapRemark,
   relatedCallsOf,
   type WrongAnswer,
+  withOverlap,
 } from "../../../workloads/wrong-answer.ts";
 import { CompiledKey } from "./compiled-key.ts";
 import { ConfigurationSet } from "./configurations.ts";
@@ -50,15 +51,19 @@ export function wrongValueOf(wrong: Operation, key: KeyOrder): WrongAnswer | und
     writes.findLast((it) => it.change.type === "set" && it.change.value === value);
   const found = lastPeriodOf(order, values, (value) => fits(before, value));
   const isRead = before.type === "is" && change.type === "none";
-  const related = relatedCallsOf([
+  const overlaps = ({ call, ret }: Operation): boolean => call < wrong.ret && wrong.call < ret && ret < never;
+  const sources = [
     [
       found?.began ?? (before.type === "is" ? writerOf(before.value) : undefined),
       isRead ? "the source of the received value" : "after which the received answer was right",
     ],
     [found?.ended, isRead ? "which replaces the received value" : "after which the received answer is wrong"],
     ...legal.slice(0, 2).map((value) => [writerOf(value), "the source of an expected value"] as const),
+  ] as const;
+  const related = relatedCallsOf([
+    ...sources.map(([it, remark]) => [it, it && overlaps(it) ? withOverlap(remark) : remark] as const),
     ...writes
-      .filter(({ ret }) => wrong.call < ret && ret < never)
+      .filter(overlaps)
       .slice(-2)
       .map((it) => [it, overlapRemark] as const),
   ]);
