@@ -20,16 +20,18 @@ function groupsText(values: EdnValues, grudge: EdnValue): string | undefined {
     if (at % 2 === 1) return [];
     const dropped = values.itemOf(grudge, at + 1);
     const names = ["set", "sequence"].includes(values.kindOf(dropped)) ? values.itemsOf(dropped) : [];
-    return { node: nodeName(values, node), drops: Array.from(names, (it) => nodeName(values, it)).sort() };
+    return { node: nodeName(values, node), drops: Array.from(names, (it) => nodeName(values, it)).sort(byText) };
   });
-  const nodes = cuts.map(({ node }) => node).sort();
+  const nodes = cuts.map(({ node }) => node).sort(byText);
   const groups = [...Map.groupBy(cuts, ({ drops }) => drops.join(" "))].map(([drops, group]) => {
-    const own = group.map(({ node }) => node).sort();
+    const own = group.map(({ node }) => node).sort(byText);
     return { text: own.join(" "), isSeparate: drops === nodes.filter((it) => !own.includes(it)).join(" ") };
   });
   if (groups.length < 2 || !groups.every(({ isSeparate }) => isSeparate)) return undefined;
   return groups
     .map(({ text }) => text)
-    .sort()
+    .sort(byText)
     .join(" | ");
 }
+
+const byText = (a: string, b: string): number => (a < b ? -1 : Number(a > b));

@@ -95,6 +95,11 @@ async function search(
 
 const skipped: Untested = { kind: "fault", name: "pause", reason: "n1 is down", count: 7 };
 
+test("a single failure names its own page, and not the overview", async () => {
+  const { stdout } = await search([passed, afterKill]);
+  expect(stdout.match(/^report .*/gm)).toEqual([expect.stringMatching(/report\.html$/)]);
+});
+
 test("each failure has one command and its page, and the output ends with the verdict and the overview", async () => {
   const { code, stdout, stderr, shrunk } = await search([{ ...passed, untested: [skipped] }, afterKill, other]);
   expect([code, shrunk]).toEqual([1, [2, 4]]);

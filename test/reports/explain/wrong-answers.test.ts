@@ -224,8 +224,8 @@ test("a stale read of Jepsen has its writes and the active fault, and counts the
 test.each([
   ['[:isolated {"n2" #{"n3" "n1"} "n1" #{"n2"} "n3" #{"n2"}}]', "n1 n3 | n2"],
   ["{:a [:b :c] :b [:a :c] :c [:a :b]}", "a | b | c"],
-  ['{"n1" #{"n3"} "n2" #{} "n3" #{"n1"}}', '{"n1" #{"n3"} "n2" #{} "n3" #{"n1"}}'],
-  ['{"n1" :killed "n2" :killed}', '{"n1" :killed "n2" :killed}'],
+  ['{"n1" #{"n3"} "n2" #{} "n3" #{"n1"}}', '{"n2" #{} "n3" #{"n1"} "n1" #{"n3"}}'],
+  ['{"n1" :killed "n2" :killed}', '{"n2" :killed "n1" :killed}'],
 ])("the steps of Jepsen name the nodes and the key, and write the grudge %s as %s", (grudge, groups) => {
   const text = `{:process :nemesis, :type :info, :f :start, :value ${grudge}}
     {:process 0, :type :invoke, :f :write, :value [14 1], :node "n1"}

@@ -72,5 +72,5 @@ test("the page of a Jepsen history names its key, and draws an open write and ea
   const page = pageOfHistory(file, checkHistory(file), ["h.edn"]);
   const [diagram = ""] = /<svg.*?<\/svg>/s.exec(page) ?? [];
   expect(page).toMatch(/it found nil, but key 1 has the value 2.*id="faults".*node-11/s);
-  expect(diagram).toContain("write [1 3]");
+  expect(diagram).toContain("write 3 on key 1");
 });

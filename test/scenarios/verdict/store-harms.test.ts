@@ -343,7 +343,7 @@ test("only a change of the rule warns that the shrunk run may show another bug",
 });
 
 test("beside the steps of a shrunk run, the further violations of the whole run take one line without their faults", () => {
-  const found = store().put("a").put("b").killAll().get("a");
+  const found = store().put("a").put("b").killAll().get("a").finds("a");
   const lines = causesOf([shrunkRun(found, lossInCut())]).flatMap(linesOfCause);
   expect(lines.filter((line) => typeof line === "string" && line.includes("also"))).toEqual([
     expect.stringMatching(/^note +the run before shrinking also violates \w+$/),
