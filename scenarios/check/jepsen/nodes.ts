@@ -1,6 +1,7 @@
 /*
  * The nodes of a Jepsen history as text: their names, and the groups of a partition.
  */
+import { compareText } from "../../history/operations.ts";
 import type { EdnValue, EdnValues } from "../../history/text/edn-values.ts";
 
 export const nodeName = (values: EdnValues, node: EdnValue): string =>
@@ -20,18 +21,16 @@ function groupsText(values: EdnValues, grudge: EdnValue): string | undefined {
     if (at % 2 === 1) return [];
     const dropped = values.itemOf(grudge, at + 1);
     const names = ["set", "sequence"].includes(values.kindOf(dropped)) ? values.itemsOf(dropped) : [];
-    return { node: nodeName(values, node), drops: Array.from(names, (it) => nodeName(values, it)).sort(byText) };
+    return { node: nodeName(values, node), drops: Array.from(names, (it) => nodeName(values, it)).sort(compareText) };
   });
-  const nodes = cuts.map(({ node }) => node).sort(byText);
+  const nodes = cuts.map(({ node }) => node).sort(compareText);
   const groups = [...Map.groupBy(cuts, ({ drops }) => drops.join(" "))].map(([drops, group]) => {
-    const own = group.map(({ node }) => node).sort(byText);
+    const own = group.map(({ node }) => node).sort(compareText);
     return { text: own.join(" "), isSeparate: drops === nodes.filter((it) => !own.includes(it)).join(" ") };
   });
   if (groups.length < 2 || !groups.every(({ isSeparate }) => isSeparate)) return undefined;
   return groups
     .map(({ text }) => text)
-    .sort(byText)
+    .sort(compareText)
     .join(" | ");
 }
-
-const byText = (a: string, b: string): number => (a < b ? -1 : Number(a > b));

@@ -55,7 +55,7 @@ test.skipIf(whyNoStockEtcd !== undefined)(
     expect(first.stdout).toMatch(/failed again in ([1-5]) of \1 drills?$/m);
     expect(first.code).toBe(1);
     const [, page = ""] =
-      /^cause {4}watch: watch-progress-early.*\n(?:.+\n)*?report {3}(\S+)/m.exec(first.stdout) ?? [];
+      /^cause {4}signature: watch: watch-progress-early.*\n(?:.+\n)*?report {3}(\S+)/m.exec(first.stdout) ?? [];
     expect(readFileSync(join(directory, page), "utf8")).toContain("watch-progress-early");
     const [name = ""] = readdirSync(join(directory, "known"));
     expect(readdirSync(join(directory, "known", name))).toEqual(["cause.json", "plan.json"]);

@@ -1,13 +1,16 @@
 /*
  * The page of a run with several causes, and pages on a server that forbids style sheets.
  */
+
 import { expect, test } from "vitest";
 import { checkHistory } from "../../../reports/files/history/check-history.ts";
 import { pageOfHistory } from "../../../reports/files/history/history-page.ts";
 import { historyOfText } from "../../../reports/files/history/read-history.ts";
+import { accountSection } from "../../../reports/page/account-section.ts";
 import { causeAnchor } from "../../../reports/page/cause-sections.ts";
+import { checkSection } from "../../../reports/page/check-section.ts";
 import { pageOf } from "../../../reports/page/page.ts";
-import { resultOf } from "../../../scenarios/check/verdict.ts";
+import { resultOf, unknownResult } from "../../../scenarios/check/verdict.ts";
 import { crashViolation } from "../../../scenarios/run/logs/crash-log.ts";
 import { findingsOf } from "../../../scenarios/verdict/signature/signatures.ts";
 import { syntheticRun } from "../synthetic.ts";
@@ -73,4 +76,19 @@ test("the page of a Jepsen history names its key, and draws an open write and ea
   const [diagram = ""] = /<svg.*?<\/svg>/s.exec(page) ?? [];
   expect(page).toMatch(/it found nil, but key 1 has the value 2.*id="faults".*node-11/s);
   expect(diagram).toContain("write 3 on key 1");
+});
+
+test("a check that a violation leaves undecided is no further failure", () => {
+  const violated = resultOf("linearizable", [{ rule: "no-order", text: "", calls: [], watches: [] }], 1, "");
+  const undecided = { ...unknownResult("durable", 0, "no order of the writes"), needs: "linearizable" };
+  const page = { told: undefined, label: "" };
+  expect(checkSection([violated, undecided], [], page)).not.toContain("counts as failed");
+  expect(checkSection([undecided], [], page)).toContain("counts as failed");
+});
+
+test("the page of a shrunk run folds the faults of the whole run", () => {
+  const { account } = checkHistory(historyOfText("h.txt", "0 :invoke :write 1\n0 :ok :write 1\n"));
+  const sectionOf = (showsShrunk: boolean) => accountSection(account, [[34, "faults"]], { showsShrunk });
+  expect(sectionOf(true)).toMatch(/<details><summary>[^<]*before shrinking<\/summary>.*34/s);
+  expect(sectionOf(false)).not.toContain("before shrinking");
 });

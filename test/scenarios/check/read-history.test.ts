@@ -108,6 +108,21 @@ for (const program of ["gzip", "xz", "bzip2"]) {
   });
 }
 
+test("a violation explains times without a unit once, and only --verbose lists what its history lacks", async () => {
+  const text = [
+    '{"type":"meta","format":1}',
+    '{"id":1,"client":1,"op":"put","key":"k","call":10,"value":"a","ret":20,"status":"ok"}',
+    '{"id":2,"client":1,"op":"get","key":"k","call":30,"out":"b","ret":40,"status":"ok"}\n',
+  ].join("\n");
+  const outputWith = async (...flags: string[]): Promise<string> => {
+    vi.spyOn(process.stdin, Symbol.asyncIterator).mockImplementation(() => Readable.from([text]).iterator());
+    return (await printedBy(() => runCheck(["-", ...flags]))).stdout;
+  };
+  const stdout = await outputWith();
+  expect([stdout.match(/gives no unit/g)?.length, stdout.includes("lacks")]).toEqual([1, false]);
+  expect(await outputWith("--verbose")).toContain("the history lacks revisions");
+});
+
 test("the command reads standard input, and names the format and what is missing", async () => {
   vi.spyOn(process.stdin, Symbol.asyncIterator).mockImplementation(() => Readable.from([stale]).iterator());
   const { code, stdout } = await printedBy(() => runCheck(["-"]));
