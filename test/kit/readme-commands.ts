@@ -41,19 +41,13 @@ export function commandsOf(block: string): readonly Command[] {
 
 export const readme = readFileSync(join(root, "README.md"), "utf8");
 
-/** These commands need an operator's cluster. test/chaos/targets/nodes/hosts/servers.long.test.ts runs them on emulated machines. */
-const needsNodes = ({ text }: Command): boolean => text.includes("staging.yaml");
-
 /** The blocks of the README. The commands of each share a shell. */
 export const shells = [...readme.matchAll(/^```console\n([\s\S]*?)^```/gm)]
   .map(([, block = ""]) => commandsOf(block))
-  .filter((commands) => !commands.some(needsNodes))
   .map((commands) => ({ commands, typed: commands.map(({ text }) => text).join("; ") }));
 
 /** The commands in the README's first table, without `npx faultline`. */
-export const firstUses: readonly string[] = [
-  ...readme.slice(0, readme.indexOf("\n## ")).matchAll(/\| `(.+)` \|$/gm),
-].map(([, command = ""]) => command);
+export const firstUses: readonly string[] = [...readme.matchAll(/\| `(.+)` \|$/gm)].map(([, command = ""]) => command);
 
 /** Returns the text of a page in docs. With a heading, it returns only that section and its subsections. */
 export function manualPage(name: string, heading?: string): string {
