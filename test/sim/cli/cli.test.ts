@@ -151,20 +151,27 @@ describe("faultline replay and shrink", () => {
     expect(printed.stdout).toMatch(/ms n\d peerMessage \d→\d/);
   });
 
-  test("shrink prints the steps of verdict.json, which have each fault of the shrunk plan", async () => {
-    const faults = Array.from({ length: 30 }, (_, turn) =>
-      at(50 * (turn + 1))[turn % 2 === 0 ? "pause" : "resume"]("n1"),
-    );
-    // Shrinking removes nothing, so more faults stay than the steps of an unshrunk run show.
-    vi.spyOn(scopes.cluster, "shrink").mockImplementation(function* () {});
-    await run(["replay", written({ ...shortPlan(1_000_000), faults }), "--out", folder]);
-    const directory = join(folder, "steady-2-replay");
-    printed.stdout = "";
-    await run(["shrink", directory]);
-    const { steps } = JSON.parse(readFileSync(join(directory, "verdict.json"), "utf8")).explanation;
-    expect(steps.length).toBeGreaterThanOrEqual(faults.length);
-    expect(printed.stdout).toContain(linesOfSteps(steps).join("\n"));
-  });
+  test.each([
+    { length: 12, leavesOut: false },
+    { length: 30, leavesOut: true },
+  ])(
+    "shrink prints the steps of verdict.json, which tell or count each of $length faults",
+    async ({ length, leavesOut }) => {
+      const faults = Array.from({ length }, (_, turn) =>
+        at(50 * (turn + 1))[turn % 2 === 0 ? "pause" : "resume"]("n1"),
+      );
+      // Shrinking removes nothing, so more faults stay than the steps of an unshrunk run show.
+      vi.spyOn(scopes.cluster, "shrink").mockImplementation(function* () {});
+      await run(["replay", written({ ...shortPlan(1_000_000), faults }), "--out", folder]);
+      const directory = join(folder, "steady-2-replay");
+      printed.stdout = "";
+      await run(["shrink", directory]);
+      const { steps, otherFaults = [] } = JSON.parse(readFileSync(join(directory, "verdict.json"), "utf8")).explanation;
+      expect([...steps, ...otherFaults].filter(({ kind }) => kind === "fault").length).toBeGreaterThanOrEqual(length);
+      expect(printed.stdout.includes(`The steps leave out ${otherFaults.length} other faults`)).toBe(leavesOut);
+      expect(printed.stdout).toContain(linesOfSteps(steps).join("\n"));
+    },
+  );
 
   test("shrink keeps the failure and removes the parts that it does not need", async () => {
     const file = written(shortPlan(1_000_000));
