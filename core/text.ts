@@ -23,6 +23,10 @@ export function firstWords(text: string, lengthMax: number): string {
   return text.slice(0, space > 0 && lengthMax - space <= wordLengthMax ? space : lengthMax);
 }
 
+/** The beginning of a long text, with "…" at the cut. A mask needs that mark to recognize a piece of a secret. */
+export const cutText = (text: string, lengthMax: number): string =>
+  text.length > lengthMax ? `${text.slice(0, lengthMax)}…` : text;
+
 /** As {@link firstWords}, for the end of the text. */
 export function lastWords(text: string, lengthMax: number): string {
   if (text.length <= lengthMax) return text;

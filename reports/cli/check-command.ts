@@ -18,6 +18,7 @@ import { callCountOf, linesOfAccount, linesOfResets } from "../explain/account-t
 import { firstViolationOf, violationOf } from "../explain/explanation.ts";
 import { linesOfChecks } from "../explain/failure-text.ts";
 import { linesOfHeldInRun } from "../explain/held-text.ts";
+import { eventNumbersOf } from "../explain/history/jepsen-events.ts";
 import { storyOfJepsen } from "../explain/history/jepsen-steps.ts";
 import { ownTimesOf } from "../explain/history/summary.ts";
 import { details, firstRows, type Line, linesOfScreen, row, rows } from "../explain/screen.ts";
@@ -26,12 +27,12 @@ import { exitCodeOfVerdict } from "../explain/verdict.ts";
 import { checkHistory, type HistoryVerdict, otherFormatsSteps } from "../files/history/check-history.ts";
 import { formatOf, type History, readHistory, workloadOf } from "../files/history/read-history.ts";
 import { newCommand, runVerb, wholeNumber } from "../host/command.ts";
-import { afterVerdict, UsageError } from "../host/exit-code.ts";
+import { UsageError } from "../host/exit-code.ts";
 import { addHelp, type HelpText } from "../host/help.ts";
 import { amountText, durationText } from "../host/html.ts";
 import { replaceTextFile, requireOutputFile } from "../host/output.ts";
-import { printResult } from "../host/print.ts";
-import { presentMask } from "../host/secrets.ts";
+import { printResult, writeResults } from "../host/print.ts";
+import { masked, presentMask } from "../host/secrets.ts";
 
 /**
  * Budgets count steps, not time, so that a history has the same verdict on every machine. Users give seconds: one
@@ -133,13 +134,14 @@ async function check(path: string, options: Options, argv: readonly string[]): P
   });
   const steps = options.budgetS === undefined ? undefined : options.budgetS * stepsPerSecond;
   const verdict = checkHistory(history, { ...options, steps, model });
-  if (options.json) process.stdout.write(`${JSON.stringify({ ...verdict, tool: toolVersion })}\n`);
   const lines = linesOfHistory(verdict, history);
   // The page can take long, so only the verdict waits for it.
   printResult(lines.slice(0, -1), options);
   const { report } = options;
   const page =
-    report && (await afterVerdict(verdictForCommand(verdict), () => writePage(report, history, verdict, argv)));
+    report &&
+    (await writeResults(verdictForCommand(verdict), options, () => writePage(report, history, verdict, argv)));
+  if (options.json) process.stdout.write(`${JSON.stringify({ ...masked(verdict), tool: toolVersion })}\n`);
   printResult([...row("report", page), ...lines.slice(-1)], options);
   return exitCodeOfVerdict(verdictForCommand(verdict));
 }
@@ -195,7 +197,11 @@ function linesOfHistory(result: HistoryVerdict, { contents }: History): Line[] {
             [
               ...linesOfChecks(
                 result,
-                told && { ...told, sentence: sentence ?? told.sentence, ownTimes: ownTimesOf(history) },
+                told && {
+                  ...told,
+                  sentence: sentence ?? told.sentence,
+                  ownTimes: contents.type === "jepsen" ? eventNumbersOf(contents.calls) : ownTimesOf(history),
+                },
               ),
               ...argument,
               ...firstRows("cause", further, 2),

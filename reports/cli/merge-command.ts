@@ -20,10 +20,10 @@ import { tellCi } from "../files/ci.ts";
 import { KnownCauses } from "../files/known-causes.ts";
 import { linesOfNewFailures, openKnownFailures } from "../files/known-failures.ts";
 import { newCommand, runVerb } from "../host/command.ts";
-import { afterVerdict, UsageError } from "../host/exit-code.ts";
+import { UsageError } from "../host/exit-code.ts";
 import { addHelp, type HelpText } from "../host/help.ts";
 import { requireWritableDirectory } from "../host/output.ts";
-import { printResult } from "../host/print.ts";
+import { printResult, writeResults } from "../host/print.ts";
 
 interface Flags {
   readonly out: string;
@@ -86,7 +86,7 @@ async function merge(paths: readonly string[], flags: Flags): Promise<number> {
   const campaign = judgeCampaign({ ...merged, runs: merged.runs.map((run) => withConfirmedCauses(run, confirm)) });
   const { judgement } = campaign;
   const { verdict, total, failed, problems } = judgement;
-  const page = await afterVerdict(verdict, () => writeCampaign(flags.out, campaign));
+  const page = await writeResults(verdict, flags, () => writeCampaign(flags.out, campaign));
   tellCi(flags.out, campaign);
   const failures = failed.map(({ scenario, seed, verdict }) => ({ scenario, seed, verdict }));
   const unseen = problems.filter(({ name }) => name === "unseen").map(({ text }) => text);

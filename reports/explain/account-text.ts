@@ -27,26 +27,23 @@ const faultsShownMax = 4;
 export function linesOfAccount(account: Account, verdict: VerdictWord): Line[] {
   const isViolated = verdict === "violated";
   const short = isViolated ? undefined : account.short;
-  const excused = excusedText(
-    Object.fromEntries(Object.entries(account.excused).filter(([by]) => !ofSuites.includes(by))),
-  );
-  const points = linesOfPoints(account);
+  const ofErrors = Object.fromEntries(Object.entries(account.excused).filter(([by]) => !ofSuites.includes(by)));
+  const errors = totalOf(ofErrors);
+  const suffix = errors > 0 && !isViolated ? `; ${amountText(errors, "error")} excused` : "";
+  const points = linesOfPoints(account, suffix);
   return [
-    ...details(linesOfLoad(account), isViolated || points.length > 0),
+    ...details(linesOfLoad(account, points.length > 0 ? "" : suffix), isViolated || points.length > 0),
     ...points,
     ...details(row("", statesText(account)), isViolated || !hasSampledStates(account)),
-    ...details(row("excused", excused && `${excused}; these do not count as failures`), isViolated),
+    ...details(row("excused", errors > 0 && `${excusedText(ofErrors)}; these do not count as failures`)),
     ...linesOfSuite(account),
     ...linesOfExcusedFailures(account),
-    ...rows(
-      "untested",
-      short ? [shortText(short), short.command !== null && `for a sufficient search, run: ${short.command}`] : [],
-    ),
+    ...row("untested", short && `${shortText(short)}${short.command === null ? "" : `; run: ${short.command}`}`),
   ];
 }
 
 /** One line has the calls and the most frequent faults. Their outcomes and all other faults are details. */
-function linesOfLoad(account: Account): Line[] {
+function linesOfLoad(account: Account, suffix: string): Line[] {
   const {
     calls: { watch, ...calls },
     commands,
@@ -79,7 +76,7 @@ function linesOfLoad(account: Account): Line[] {
   // In a search of points, a correct command can fail in every counted run.
   const needsNote = points.some(({ runs }) => runs > 0) && Object.values(commands).some(({ ok }) => ok === 0);
   const lines = rows("tried", [
-    [load, faults].filter(Boolean).join(" under "),
+    [load, faults].filter(Boolean).join(" under ") + suffix,
     failed + unknown > 0 && `${countText(failed)} refused, ${countText(unknown)} with an unknown outcome`,
     outcomeTexts(calls, "calls").join("; "),
     watch && `besides these calls: ${outcomeTexts({ watch }, "calls").join()}`,
@@ -115,12 +112,14 @@ function linesOfSuite({ excused }: Account): Line[] {
 const inRecovery = " in the recovery";
 
 /** One line for the test itself, and one for the recoveries. */
-function linesOfPoints(account: Account): Line[] {
+function linesOfPoints(account: Account, suffix: string): Line[] {
   const { points = [] } = account;
   const parts = [...Map.groupBy(points, ({ name }) => (name.endsWith(inRecovery) ? "recoveries" : "test"))];
   const each = points.map(({ name, runs, total }) => `${countText(runs)} of ${countText(total)} with ${name}`);
   return [
-    ...parts.flatMap(([part, own]) => row("tried", `${parts.length > 1 ? `in the ${part}: ` : ""}${pointsText(own)}`)),
+    ...parts.flatMap(([part, own], at) =>
+      row("tried", `${parts.length > 1 ? `in the ${part}: ` : ""}${pointsText(own)}${at === 0 ? suffix : ""}`),
+    ),
     ...details(
       row("", `${each.join(", ")}${sharesRuns(account) ? "; points with the same outcome can share one run" : ""}`),
     ),

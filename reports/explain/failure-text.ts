@@ -94,7 +94,7 @@ export function linesOfChecks(
     ),
     ...[...Map.groupBy(undecided, ({ detail }) => detail)].flatMap(([reason, group]) => {
       const text = `${group.map(({ name }) => name).join(", ")}: ${reasonText(reason)}`;
-      return details(told ? row("untested", `undecided ${text}`) : row("", text), group.every(isConsequence));
+      return details(told ? row("note", `undecided ${text}`) : row("", text), group.every(isConsequence));
     }),
   ];
 }

@@ -115,6 +115,7 @@ export function storyOfHistory(
   ];
   const faults = faultSteps(history, { planned, isShrunk, member, namedMs, harms, spans, ...span });
   const firstFault = faults.find(({ isDetail }) => !isDetail);
+  const earlier = lastAnswersBefore(firstFault, violation, evidence, pairs).filter(([it]) => !context.includes(it));
   // The states of the nodes show an election more exactly than a poll does.
   const elections = violation.changes ? [] : electionSteps(history, { toMs: span.toMs, members, trace });
   const lastMs = history.findLast((event) => event.type !== "meta")?.atMs ?? 0;
@@ -128,6 +129,7 @@ export function storyOfHistory(
     ...elections,
     ...logs.filter((log) => !elections.some(({ atMs, actor }) => atMs === log.atMs && actor === log.actor)),
     ...[...new Set([...context, ...writers])].map(stepOf),
+    ...earlier.map(([pair, remark]) => callStep(pair, titleOf, remark, hasUnit)),
     ...evidence.map((pair) => {
       const step = pair === finalRead ? callStep(pair, titleOf, attemptsText(history, pairs, pair)) : stepOf(pair);
       return { ...step, isEvidence: true as const };
@@ -143,6 +145,32 @@ export function storyOfHistory(
       const beliefs = step.isDetail ? undefined : statesAt(history, step.atMs);
       return beliefs === undefined ? step : { ...step, beliefs };
     });
+}
+
+/**
+ * If all evidence of a model follows the first fault, nothing shows the state that the fault has met. So this adds the
+ * last answers for that key: of any call, and of the kind of the wrong one.
+ */
+function lastAnswersBefore(
+  fault: TimedStep | undefined,
+  { wrongAnswer }: Violation,
+  evidence: readonly OperationPair[],
+  pairs: readonly OperationPair[],
+): (readonly [pair: OperationPair, remark: string])[] {
+  const wrong = evidence.find(({ call }) => call.id === wrongAnswer?.call)?.call.operation;
+  if (fault === undefined || wrong?.op !== "invoke") return [];
+  const isBefore = ({ returned }: OperationPair): boolean => returned?.outcome === "ok" && returned.atMs <= fault.atMs;
+  if (evidence.some(isBefore)) return [];
+  const lastOf = (name?: string) =>
+    pairs.findLast((pair) => {
+      const it = pair.call.operation;
+      return isBefore(pair) && it.op === "invoke" && it.key === wrong.key && it.name === (name ?? it.name);
+    });
+  const [last, alike] = [lastOf(), lastOf(wrong.name)];
+  return [
+    ...(alike && alike !== last ? [[alike, `the last ${wrong.name} before the fault`] as const] : []),
+    ...(last ? [[last, "the last acknowledged call before the fault"] as const] : []),
+  ];
 }
 
 /** For each read of a single value, the last call before its answer that has written that value. */

@@ -41,7 +41,7 @@ const allColumns: readonly Column[] = [
     cellOf: ({ nodes }, { tested }) => nodes.map((node) => memberTitle(node, tested)).join(",") || "-",
   },
   { title: "lasted", cellOf: ({ lasted }) => lasted && waitText(lasted) },
-  { title: "new leader", cellOf: ({ newLeader }) => waitText(newLeader, "unchanged") },
+  { title: "new leader", cellOf: (it) => (it.isLeaderless ? undefined : waitText(it.newLeader, "unchanged")) },
   { title: "no writes", cellOf: ({ writeGap }) => waitText(writeGap) },
   { title: "repair to serving", cellOf: ({ fault, served }) => (fault === outageFault ? undefined : waitText(served)) },
   { title: "failed calls", cellOf: ({ failedCalls }) => countText(failedCalls) },

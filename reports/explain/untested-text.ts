@@ -105,8 +105,9 @@ export function linesOfGaps(
 /** How much a terminal shows of an entry without `--verbose`. */
 type Weight = "reason" | "name" | "detail";
 
-function weightOf({ kind, name, isRequired, isLasting }: Untested, isSearch: boolean): Weight {
+function weightOf({ kind, name, isRequired, isLasting, isRoutine }: Untested, isSearch: boolean): Weight {
   if (isRequired) return "reason";
+  if (isRoutine) return isLasting ? "name" : "detail";
   // The account has the points.
   if (kind === "point") return "detail";
   if (kind === "check") return isLasting ? "reason" : isSearch ? "name" : "detail";

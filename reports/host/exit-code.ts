@@ -13,6 +13,17 @@ export class UsageError extends Error {
   override readonly name = "UsageError";
 }
 
+/** Ends a command whose error is printed already. */
+export class PrintedError extends Error {
+  override readonly name = "PrintedError";
+  readonly exitCode: number;
+
+  constructor(exitCode: number) {
+    super("the error is printed");
+    this.exitCode = exitCode;
+  }
+}
+
 /** The message of such an error has its cause and its remedy. */
 const errorsOfMachine = ["HostError", "ClusterError", "ToolProblem", "OutputProblem"];
 
@@ -22,6 +33,7 @@ export function exitCodeOf(error: unknown): number {
   if (error instanceof Error && "code" in error && String(error.code).startsWith("commander.") && "exitCode" in error) {
     return error.exitCode === 0 ? exitCodes.passed : exitCodes.usage;
   }
+  if (error instanceof Error && error.name === "PrintedError" && "exitCode" in error) return Number(error.exitCode);
   if (error instanceof Error && ["UsageError", "OptionError"].includes(error.name)) {
     process.stderr.write(`faultline: ${error.message}\n`);
     return exitCodes.usage;

@@ -3,6 +3,7 @@
  */
 
 import { styleText } from "node:util";
+import { afterVerdict, exitCodeOf, PrintedError } from "./exit-code.ts";
 import { type Line, labels, margin, row, shown } from "./labels.ts";
 import { maskedValues } from "./secrets.ts";
 import { withEscapes } from "./terminal.ts";
@@ -47,6 +48,21 @@ export const printResult = (
   lines: readonly Line[],
   { json, verbose }: { readonly json?: boolean | undefined; readonly verbose?: boolean | undefined },
 ): void => printLines(json ? process.stderr : process.stdout, shown(lines, verbose));
+
+/** As `afterVerdict`. If an error ends the command, its last line is still a verdict. @throws PrintedError */
+export async function writeResults<Result>(
+  verdict: string,
+  flags: Parameters<typeof printResult>[1],
+  write: () => Result | Promise<Result>,
+): Promise<Result | undefined> {
+  try {
+    return await afterVerdict(verdict, write);
+  } catch (error) {
+    const exitCode = exitCodeOf(error);
+    printResult(row("unknown", "no violation was found, but the command could not write its results"), flags);
+    throw new PrintedError(exitCode);
+  }
+}
 
 /** Tells something on standard error while a command works. */
 export const printNote = (text: string): void => printLines(process.stderr, row("note", text));

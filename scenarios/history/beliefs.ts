@@ -1,7 +1,8 @@
 /*
  * What the members believe about themselves at one moment, as one line.
  */
-import type { FaultEvent, RoleEvent } from "./history.ts";
+import type { FaultEvent, HistoryEvent, RoleEvent } from "./history.ts";
+import { unreported } from "./operations.ts";
 
 /** Members that believe the same are named together: `n1: leader in term 2 · n2 n3: follower in term 3`. */
 export function beliefsText(beliefs: Iterable<readonly [member: string, belief: string]>): string {
@@ -20,3 +21,13 @@ export function roleText({ role, term }: Pick<RoleEvent, "role" | "term">): stri
 /** Whether that member runs again after the event, if it was paused. A server without roles records none then. */
 export const endsPause = ({ fault, members, result }: FaultEvent, member: string): boolean =>
   result === "done" && (fault === "healAll" || (fault === "resume" && members.includes(member)));
+
+/**
+ * Whether this is a drill of a store without a leader. A drill records a role for each node that answers: "leader" for a
+ * sole one, and otherwise "follower". Those roles say only that the node runs.
+ */
+export function isLeaderless(history: readonly (HistoryEvent | { readonly type: "call" | "return" })[]): boolean {
+  const meta = history.find((event) => event.type === "meta");
+  if (meta?.world !== "real" || meta.startRevision !== unreported) return false;
+  return meta.members?.length === 1 || !history.some((event) => event.type === "role" && event.role === "leader");
+}

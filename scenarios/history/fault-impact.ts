@@ -19,6 +19,8 @@ export interface FaultImpact {
   readonly lasted?: Wait;
   /** From `onsetMs` until a new leader. "none": the leader outlasted the fault. */
   readonly newLeader: Wait;
+  /** The server has no leader, so `newLeader` says nothing. */
+  readonly isLeaderless?: true;
   /** The longest time without an acknowledged write. */
   readonly writeGap: Wait;
   /** From the beginning of the repair until all of `nodes` served. "none": such a fault has no repair or no node, or it had ended before. */

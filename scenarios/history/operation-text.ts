@@ -5,7 +5,7 @@
 import { firstWords } from "../../core/text.ts";
 import { storeWorkloadOf } from "../workloads/index.ts";
 import { staleCompare } from "../workloads/registers/calls.ts";
-import { listShownMax, quoteBytes, quoteValue, valueBeside } from "../workloads/texts.ts";
+import { listShownMax, quoteBytes, quoteValue, valueBeside, withCutEnd } from "../workloads/texts.ts";
 import { authText } from "./auth-text.ts";
 import type {
   CompareOperation,
@@ -25,7 +25,7 @@ const requestShownMax = 120;
 export function opText(op: Op | undefined): string {
   if (op === undefined) return "the server";
   const request = operationText(op.step.source);
-  return `call ${op.id} (${request.length > requestShownMax ? `${firstWords(request, requestShownMax)}…` : request})`;
+  return `call ${op.id} (${request.length > requestShownMax ? withCutEnd(firstWords(request, requestShownMax)) : request})`;
 }
 
 /** `"a"`, `["a", "b")`, `keys ≥ "a"`, `all keys`. */

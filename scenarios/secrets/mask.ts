@@ -35,18 +35,72 @@ const headers = [
   new RegExp(`((?:\\b|http_|\\\\n)cookie${gap})${pair}(?:; ?${pair})*`, "gi"),
 ];
 
-/** Hides only these values. It also hides the beginning or the end of one, if a report has cut off the rest. */
+type Place = readonly [from: number, to: number];
+
+/** Each excerpt of a report has this mark where it is cut. */
+const cutMark = / ?(?:…|\.{3}) ?/g;
+const cutPieceMin = 6;
+/** A shorter piece would occur in hashes by chance. */
+const generatedPieceMin = 8;
+const longWord = new RegExp(`[A-Za-z\\d]{${generatedPieceMin},}`, "g");
+
+/**
+ * Hides only these values, and their pieces: each one that touches a cut, and anywhere one that looks generated. Other
+ * pieces stay, because a secret such as "postgres-test-1" has words that messages and paths need.
+ */
 export function maskOfValues(secrets: readonly string[]): Mask {
   if (secrets.length === 0) return (text) => text;
   const forms = [...new Set(secrets.flatMap(formsOf))].sort((a, b) => b.length - a.length);
-  const anyOf = (texts: readonly string[]): string => texts.map((text) => RegExp.escape(text)).join("|");
-  const starts = new RegExp(anyOf(forms.map((form) => form.slice(0, plainLengthMin))));
-  const [whole, cut] = [new RegExp(anyOf(forms), "g"), new RegExp(`(?:${starts.source})\\S*?(?= ?(?:…|\\.{3}))`, "g")];
-  const unlessOther = (start: string): string => (forms.some((form) => form.startsWith(start)) ? "***" : start);
-  const end = new RegExp(`(?<=…)\\S*?(?:${anyOf(forms.map((form) => form.slice(-plainLengthMin)))})`, "g");
-  const withoutEnds = (text: string): string =>
-    text.includes("…") ? text.replace(end, (it) => (forms.some((form) => form.endsWith(it)) ? "***" : it)) : text;
-  return (text) => withoutEnds(starts.test(text) ? text.replace(whole, "***").replace(cut, unlessOther) : text);
+  const whole = new RegExp(forms.map((form) => RegExp.escape(form)).join("|"), "g");
+  const generated = new Set(
+    forms.flatMap((form) => [...wordPiecesOf(form)].flatMap(([piece]) => (/\d\D+\d|\D\d+\D/.test(piece) ? piece : []))),
+  );
+  return (text) => {
+    const places = [...piecesAtCuts(text, forms)];
+    for (let found = whole.exec(text); found; found = whole.exec(text)) places.push([found.index, whole.lastIndex]);
+    if (generated.size > 0)
+      for (const [piece, at] of wordPiecesOf(text)) if (generated.has(piece)) places.push([at, at + piece.length]);
+    return withStars(text, places);
+  };
+}
+
+/** Each piece of the long words that have a digit, with its position. */
+function* wordPiecesOf(text: string): Iterable<readonly [piece: string, at: number]> {
+  for (const { 0: word, index } of text.matchAll(longWord))
+    if (/\d/.test(word))
+      for (let at = 0; at + generatedPieceMin <= word.length; at++)
+        yield [word.slice(at, at + generatedPieceMin), index + at];
+}
+
+function* piecesAtCuts(text: string, forms: readonly string[]): Iterable<Place> {
+  if (!text.includes("…") && !text.includes("...")) return;
+  const isPiece = (from: number, to: number): boolean =>
+    from >= 0 && to <= text.length && forms.some((form) => form.includes(text.slice(from, to)));
+  for (const { 0: mark, index } of text.matchAll(cutMark)) {
+    // A space beside the mark can belong to the secret.
+    for (const to of new Set([index, index + Number(mark.startsWith(" "))])) {
+      let from = to - cutPieceMin;
+      if (!isPiece(from, to)) continue;
+      while (isPiece(from - 1, to)) from--;
+      yield [from, to];
+    }
+    for (const from of new Set([index + mark.length, index + mark.trimEnd().length])) {
+      let to = from + cutPieceMin;
+      if (!isPiece(from, to)) continue;
+      while (isPiece(from, to + 1)) to++;
+      yield [from, to];
+    }
+  }
+}
+
+/** Places that overlap get one mark. */
+function withStars(text: string, places: Place[]): string {
+  let [shown, end] = ["", 0];
+  for (const [from, to] of places.sort(([a], [b]) => a - b)) {
+    if (from >= end) shown += `${text.slice(end, from)}***`;
+    end = Math.max(end, to);
+  }
+  return shown + text.slice(end);
 }
 
 /** Hides these values, and the headers `Authorization` and `Cookie`. */

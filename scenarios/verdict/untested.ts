@@ -31,6 +31,8 @@ export interface Untested {
   readonly isRequired?: true;
   /** A longer search would not test it, for example because the store file excludes it. The terminal shows its reason. */
   readonly isLasting?: true;
+  /** It asks nothing of the user, such as a limit of all drills. Without `--verbose` a terminal only names it, and only if it is lasting. */
+  readonly isRoutine?: true;
   /** Each report shows its reason, even if the run holds. For example, a fault that the user has written did nothing. */
   readonly isWarning?: true;
   /** The target has nothing that this check could judge. The run accounts for it, but no report lists it. */

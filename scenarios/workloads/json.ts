@@ -2,8 +2,10 @@
  * The values that a store file's own calls, models and conditions exchange. They are JSON, so that a history can record
  * them and a check can compare them.
  */
+import { cutText } from "../../core/text.ts";
 import { firstDifference } from "../first-difference.ts";
 import { describeValue, isRecord, type Shape } from "../shape.ts";
+import { checksumText, partOf, withCutEnd } from "./texts.ts";
 
 export const anyJson: Shape = () => undefined;
 
@@ -30,12 +32,13 @@ export const jsonOf = (value: unknown): unknown => JSON.parse(jsonText(value));
 
 const shownMax = 120;
 
-/** Cutting a text twice changes nothing. */
-export const cutJson = (text: string): string => (text.length > shownMax ? `${text.slice(0, shownMax)}…` : text);
+/** A text that is cut gets a checksum, so that two with the same beginning look different. */
+export const cutJson = (text: string): string =>
+  text.length > shownMax ? withCutEnd(text.slice(0, shownMax)) + checksumText(text) : text;
 
 export const shownJson = (value: unknown): string => cutJson(jsonText(value));
 
-/** As {@link cutJson}. Long texts also lose their common beginning, so that their first difference stays visible. */
+/** Cuts long texts. They also lose their common beginning, so that their first difference stays visible. */
 export function shownTogether(texts: readonly string[]): string[] {
   const [first = "", second = ""] = texts;
   let same = 0;
@@ -43,7 +46,9 @@ export function shownTogether(texts: readonly string[]): string[] {
   const isVisible = same < shownMax - excerptLength || texts.every(({ length }) => length <= shownMax);
   const from = same - excerptLength;
   const common = first.slice(0, first.slice(from, same).indexOf(",") + from + 1);
-  return texts.map((text) => cutJson(isVisible || !text.startsWith(common) ? text : `…${text.slice(common.length)}`));
+  return texts.map((text) =>
+    cutText(isVisible || !text.startsWith(common) ? text : `…${text.slice(common.length)}`, shownMax),
+  );
 }
 
 interface Named {
@@ -70,10 +75,9 @@ export function differenceText(one: Named, other: Named): string | undefined {
   const [ownCharacters, otherCharacters] = [[...own], [...others]];
   let same = 0;
   while (ownCharacters[same] === otherCharacters[same]) same++;
+  const from = ownCharacters.slice(0, same).join("").length;
   const excerptOf = (characters: readonly string[]): string | undefined =>
-    characters.length === same
-      ? undefined
-      : characters.slice(same, same + excerptLength).join("") + (characters.length > same + excerptLength ? "…" : "");
+    partOf(characters.join(""), from, characters.slice(0, same + excerptLength).join("").length) || undefined;
   return sentence(
     excerptOf(ownCharacters),
     ` at character ${same}${path && ` of ${path}`}`,

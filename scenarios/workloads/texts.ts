@@ -82,13 +82,23 @@ export function valueBeside(value: string, other: string, quote: (bytes: string)
   return text === quote(other) ? text + differingPart(value, other) : text;
 }
 
-/** Returns ` with "b" at byte 90`, or nothing for equal values. */
+/** Returns ` with "…b" at byte 90`, or nothing for equal values. */
 export function differingPart(value: string, other: string): string {
   if (value === other) return "";
   let same = 0;
   while (value[same] === other[same]) same++;
   const from = characterStart(value, same);
-  return ` with ${quoteBytes(value.slice(from, characterStart(value, from + 16)))} at byte ${from}`;
+  return ` with ${quoteBytes(partOf(value, from, characterStart(value, from + 16)))} at byte ${from}`;
+}
+
+/** A slice with "…" at each cut, by which the mask recognizes a piece of a secret. */
+export const partOf = (whole: string, from: number, to: number): string =>
+  from >= whole.length ? "" : `${from > 0 ? "…" : ""}${whole.slice(from, to)}${to < whole.length ? "…" : ""}`;
+
+/** Ends the beginning of a text with quoted values. An open quotation would seem to enclose the words that follow. */
+export function withCutEnd(start: string): string {
+  const rest = start.replace(/"(?:[^"\\]|\\.)*"/g, "");
+  return rest.includes('"') ? `${start.replace(/(?<!\\)((?:\\\\)*)\\$/, "$1")}…"` : `${start}…`;
 }
 
 /** The position of the first byte of the character to which this byte belongs. */

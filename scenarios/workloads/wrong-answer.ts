@@ -61,3 +61,7 @@ export const overlapRemark = "which overlaps the wrong call";
 /** The overlap comes first, because it can show a race, and the rest holds only in one order of the two calls. */
 export const withOverlap = (remark: string): string =>
   `${overlapRemark}, and ${remark.replace(/^the /, "is the ").replace(/^which /, "")}`;
+
+/** For a call with an unknown outcome. The order that gives it an effect is only one of the possible ones. */
+export const asPossible = (remark: string): string =>
+  remark.startsWith("the ") ? `which may be ${remark}` : `${remark}, if it took effect`;

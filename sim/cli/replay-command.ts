@@ -20,10 +20,10 @@ import { moveFailureAside, runNameOf } from "../../reports/files/run-path.ts";
 import { withAbortSignal } from "../../reports/host/abort-signal.ts";
 import { newCommand, Progress, runVerb, wholeNumber } from "../../reports/host/command.ts";
 import { faultlineLine } from "../../reports/host/command-line.ts";
-import { afterVerdict, exitCodes, UsageError } from "../../reports/host/exit-code.ts";
+import { exitCodes, UsageError } from "../../reports/host/exit-code.ts";
 import { addHelp, type HelpText } from "../../reports/host/help.ts";
 import { isWithin, replaceTextFile } from "../../reports/host/output.ts";
-import { printResult } from "../../reports/host/print.ts";
+import { printResult, writeResults } from "../../reports/host/print.ts";
 import { passes, verdictForCommand } from "../../scenarios/check/expected-violation.ts";
 import { type AnyPlan, isGuestPlan } from "../../scenarios/plan/any-plan.ts";
 import type { RunResult } from "../../scenarios/verdict/run-result.ts";
@@ -208,7 +208,7 @@ async function replayWhole(given: string, smallest: AnyPlan, flags: Flags, mode:
   const summary =
     result.verdict === "holds"
       ? undefined
-      : await afterVerdict(verdict, () => keepRun(directory, kept, { flags, mode, progress }));
+      : await writeResults(verdict, flags, () => keepRun(directory, kept, { flags, mode, progress }));
   const place = summary && directory;
   progress.clear();
   if (flags.json) process.stdout.write(`${JSON.stringify(jsonOfRun(result, place))}\n`);

@@ -99,8 +99,9 @@ class Simulation {
     const { excuse, accepted, out, verbose, json = false, searchS, shrinkS } = flags;
     const causes = openKnownFailures({ excuse, accepted });
     const length = search && (budgetText(search.budget) || (search.isExhaustive ? "all points" : undefined));
+    const tested = guest && subjectOf(guest);
     const subject = {
-      name: `${guest === undefined ? testedText(ownMember) : subjectOf(guest).name}, simulated`,
+      name: `${tested?.title ?? tested?.name ?? testedText(ownMember)}, simulated`,
       seeds: `${length === undefined ? "" : `a search of ${length} `}from seed ${firstSeed}`,
     };
     if (searchS)

@@ -14,6 +14,8 @@ import type { GuestWorld, WorldOptions } from "../world/world.ts";
 export interface GuestSubject {
   /** As the user gives it with `--target`. */
   readonly name: string;
+  /** What a result calls it, if the user has not given that name: the command of `faultline crash`. */
+  readonly title?: string | undefined;
   /** The environment variables that belong to that name. Absent: none. */
   readonly selection?: Variables | undefined;
   /** The flags with which `faultline sim` runs the same kind of guest again. Absent: none. */

@@ -12,7 +12,7 @@ import { exitCodeOfJudgement, linesOfPart } from "../../../reports/explain/verdi
 import { writeCampaign } from "../../../reports/files/campaign.ts";
 import { afterVerdict, exitCodeOf, exitCodes, UsageError } from "../../../reports/host/exit-code.ts";
 import { requireWritableDirectory } from "../../../reports/host/output.ts";
-import { printResult } from "../../../reports/host/print.ts";
+import { printResult, writeResults } from "../../../reports/host/print.ts";
 import { NoCallError } from "../../../scenarios/targets/client/misuse.ts";
 import type { Untested } from "../../../scenarios/verdict/untested.ts";
 import { BuildError } from "../../../sim/go/compile/go/build-error.ts";
@@ -80,7 +80,7 @@ export async function runPackages(job: PackagesJob): Promise<number> {
     ),
   ];
   printResult(["", ...parts], flags);
-  const page = await afterVerdict(verdictSoFar(), () => writeCampaign(flags.out, campaign));
+  const page = await writeResults(verdictSoFar(), flags, () => writeCampaign(flags.out, campaign));
   if (flags.json) job.json.conclude("packages", campaign.judgement, page);
   if (all.length > 0 && all.every(({ word }) => word === noCall))
     throw new UsageError(`no test of ${patterns.join(" ")} has called the store; tests find it in $ETCD_ENDPOINTS`);

@@ -6,9 +6,10 @@ import { spawnSync } from "node:child_process";
 import { existsSync } from "node:fs";
 import { isAbsolute, relative, sep } from "node:path";
 import { isRecord } from "../../../scenarios/shape.ts";
-import { namesStore } from "../../../scenarios/targets/store/store-name.ts";
+import { namesStore, readStoreName } from "../../../scenarios/targets/store/store-name.ts";
 import { UsageError } from "../../host/exit-code.ts";
 import { isReadable } from "../../host/paths.ts";
+import { targetWithoutSecrets } from "../../host/secrets.ts";
 import { readJsonFile } from "../../host/text-file.ts";
 
 export const pipelinePath = ".github/workflows/faultline.yaml";
@@ -31,6 +32,7 @@ env: { TARGET: ${JSON.stringify(targetOf(storeFile))} }
 jobs:
   test:
     runs-on: ubuntu-latest
+    timeout-minutes: 30
     steps:
       - uses: actions/checkout@v7
       - { uses: actions/setup-node@v7, with: { node-version: 26 } }
@@ -62,8 +64,11 @@ function requireTopOfRepository(): void {
     throw new UsageError(`GitHub reads workflows only at the top of a repository: run this in ${stdout.trim()}`);
 }
 
-/** The path of the file in any checkout. */
-function targetOf(storeFile: string): string {
+/** The path of the file in any checkout, with its settings. */
+function targetOf(target: string): string {
+  const read = readStoreName(target);
+  if ("problem" in read) throw new UsageError(read.problem);
+  const storeFile = read.name;
   if (!namesStore(storeFile) || !isReadable(storeFile))
     throw new UsageError(
       `"${storeFile}" is no store file: give one that exists, or write one with faultline init --in-process register; docs/ci.md has the pipelines for a folder`,
@@ -71,5 +76,9 @@ function targetOf(storeFile: string): string {
   const parts = relative(".", storeFile).split(sep);
   if (parts[0] === ".." || isAbsolute(parts.join(sep)))
     throw new UsageError(`${storeFile} is outside the working directory: run this at the top of its repository`);
-  return [".", ...parts].join("/");
+  if (targetWithoutSecrets(target).includes("${FAULTLINE_SECRET_"))
+    throw new UsageError(
+      `a setting of ${storeFile} has a secret, which a workflow must not contain: leave it out, and add it to TARGET from a secret of the repository`,
+    );
+  return [".", ...parts].join("/") + target.slice(storeFile.length);
 }

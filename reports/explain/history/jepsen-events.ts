@@ -27,6 +27,17 @@ export function shownEventsOfJepsen(
   return placed.sort(([a], [b]) => a - b).map(([, event]) => event);
 }
 
+/** For a history without times: each event has its own number instead. Undefined if it has times. */
+export function eventNumbersOf(calls: JepsenCalls): number[] | undefined {
+  if (calls.length > 0 && calls.at(0).callMs !== undefined) return undefined;
+  let last = calls.nemesis.at(-1)?.position ?? 0;
+  for (let index = 0; index < calls.length; index++) {
+    const { call, ret = call, outcome } = calls.at(index);
+    last = Math.max(last, outcome === "open" ? call : ret);
+  }
+  return Array.from({ length: last + 1 }, (_, position) => position + 1);
+}
+
 type Placed = readonly [position: number, event: ShownEvent];
 
 function eventsOf(

@@ -3,7 +3,7 @@
  * member is "unseen" until its first event. Where roles are polled, it is also "unseen" from the start of its process until
  * it has answered, and for the time in which it can have changed its role unnoticed.
  */
-import { endsPause } from "../../../scenarios/history/beliefs.ts";
+import { endsPause, isLeaderless } from "../../../scenarios/history/beliefs.ts";
 import type { HistoryEvent } from "../../../scenarios/history/history.ts";
 import { isPolled, pollLagMsMax, startsAsFollower } from "./polled-roles.ts";
 import type { ShownEvent } from "./shown-history.ts";
@@ -46,6 +46,7 @@ export function memberLanes(history: readonly (HistoryEvent | ShownEvent)[], end
     lane.term = nextTerm;
   };
   const meta = history.find((event) => event.type === "meta");
+  const hasRoles = !isLeaderless(history);
   for (const event of history) {
     switch (event.type) {
       case "meta":
@@ -56,7 +57,8 @@ export function memberLanes(history: readonly (HistoryEvent | ShownEvent)[], end
         const hasChanged = state !== event.role && (state === "leader" || state === "follower");
         const doubtMs = Math.max((sinceMs + event.atMs) / 2, event.atMs - pollLagMsMax);
         if (hasChanged && isPolled(event, meta)) become(event.member, doubtMs, "unseen", undefined);
-        become(event.member, event.atMs, event.role, event.term);
+        const isMereAnswer = !hasRoles && (event.role === "leader" || event.role === "follower");
+        become(event.member, event.atMs, isMereAnswer ? "unseen" : event.role, event.term);
         break;
       }
       case "life":

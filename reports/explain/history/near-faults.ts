@@ -17,7 +17,7 @@ const nearFaultsMax = 5;
 
 /**
  * Returns those faults with their repairs. If there are many, the earlier spans and the later faults come first, and
- * mere slowdowns last.
+ * mere slowdowns last. The names of a nemesis can mislead, so its last action before the first span is always among them.
  *
  * @param spans the times of the calls, with the most important one first
  */
@@ -30,10 +30,12 @@ export function faultsNear(events: readonly FaultEvent[], spans: readonly Span[]
     ),
   );
   const isSlowdown = ({ event }: LastingFault): number => Number(traitsOfFault(event.fault)?.blame === "none");
-  return [...new Set(near)]
+  const chosen = [...new Set(near)]
     .sort((a, b) => isSlowdown(a) - isSlowdown(b))
     .slice(0, nearFaultsMax)
     .flatMap(({ event, repair }) => (repair !== undefined && repair.atMs <= endMs ? [event, repair] : [event]));
+  const last = events.findLast(({ fault, atMs }) => fault === "nemesis" && atMs <= (spans[0]?.fromMs ?? -1));
+  return last === undefined || chosen.includes(last) ? chosen : [...chosen, last];
 }
 
 /** The table of faults names no repair for these. */

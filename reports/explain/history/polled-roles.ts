@@ -5,6 +5,7 @@
  * etcd reports its leader at once, but its term only after it has applied an entry of that term. So a new leader can appear
  * with an old term, which would look like two leaders in one term.
  */
+import { isLeaderless } from "../../../scenarios/history/beliefs.ts";
 import type { HistoryEvent, HistoryMeta, RoleEvent } from "../../../scenarios/history/history.ts";
 import { unreported } from "../../../scenarios/history/operations.ts";
 
@@ -19,9 +20,11 @@ export const startsAsFollower = (meta: HistoryMeta | undefined): boolean =>
 export const isPolled = ({ role, isLogged }: RoleEvent, meta: HistoryMeta | undefined): boolean =>
   !startsAsFollower(meta) && !isLogged && role !== "down" && role !== "paused" && role !== "unreachable";
 
-/** Each event keeps its position. A doubtful role gets term 0, which means unknown. */
+/** Each event keeps its position. A doubtful role gets term 0, which means unknown. A sole node of a store leads nobody. */
 export function withCredibleTerms(history: readonly HistoryEvent[]): readonly HistoryEvent[] {
   if (history.find((event) => event.type === "meta")?.world !== "real") return history;
+  if (isLeaderless(history))
+    return history.map((it) => (it.type === "role" && it.role === "leader" ? { ...it, role: "follower" } : it));
   const roles = history.filter((event) => event.type === "role");
   const doubtful = new Set([...Map.groupBy(roles, ({ member }) => member)].flatMap(([, own]) => laggingRoles(own)));
   const leaders = roles.filter((event) => event.role === "leader" && !doubtful.has(event));

@@ -3,7 +3,7 @@
  * so it is shown as that, and never as a state.
  */
 
-import { beliefsText, endsPause, roleText } from "../../../scenarios/history/beliefs.ts";
+import { beliefsText, endsPause, isLeaderless, roleText } from "../../../scenarios/history/beliefs.ts";
 import type { HistoryEvent, RoleEvent } from "../../../scenarios/history/history.ts";
 import { unreported } from "../../../scenarios/history/operations.ts";
 import type { TraceEvent } from "../../../scenarios/history/trace.ts";
@@ -69,9 +69,14 @@ const running = "running";
 export function statesAt(history: readonly HistoryEvent[], atMs: number): string | undefined {
   const meta = history.find((event) => event.type === "meta");
   const states = new Map<string, string>();
+  const silent = isLeaderless(history) ? running : undefined;
   for (const event of history) {
     if (event.type === "meta" || event.atMs > atMs) continue;
-    if (event.type === "role") states.set(event.member, isPolled(event, meta) ? running : roleText(event));
+    if (event.type === "role")
+      states.set(
+        event.member,
+        isPolled(event, meta) ? running : (event.role === "unreachable" && silent) || roleText(event),
+      );
     if (event.type === "fault")
       for (const [member, state] of states)
         if (state === "paused" && endsPause(event, member)) states.set(member, running);

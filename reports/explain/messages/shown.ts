@@ -87,7 +87,7 @@ function groupsOf(messages: readonly Chosen[]): Chosen[][] {
 function remarksOf({ fate, sent, count }: Chosen): string {
   const since = `sent at ${secondsText(msOf(sent))}`;
   const texts = { arrives: "", late: since, again: `again, ${since}`, lost: "lost", open: "still in flight" };
-  const remarks = [texts[fate], count > 1 && `×${count}`].filter(Boolean);
+  const remarks = [texts[fate], count > 1 && `and ${count - 1} like it`].filter(Boolean);
   return remarks.length === 0 ? "" : ` (${remarks.join(", ")})`;
 }
 
@@ -100,7 +100,7 @@ export function traceWithChosen(failure: Failure): readonly TraceEvent[] {
     const { isRoutine: _before, ...rest } = event;
     shown.set(sent, shown.get(sent) ?? sent);
     // The arrow shows the other fates.
-    const remarks = [fate === "again" && "(again)", count > 1 && `×${count}`];
+    const remarks = [fate === "again" && "(again)", count > 1 && `+${count - 1} like it`];
     shown.set(event, {
       ...rest,
       text: event.text + remarksOf(chosen),

@@ -2,9 +2,11 @@
  * The page of a checked history.
  */
 
+import { foreignMeta } from "../../../scenarios/check/formats/foreign.ts";
 import type { HistoryEvent } from "../../../scenarios/history/history.ts";
+import { unreported } from "../../../scenarios/history/operations.ts";
 import { firstViolationOf } from "../../explain/explanation.ts";
-import { shownEventsOfJepsen } from "../../explain/history/jepsen-events.ts";
+import { eventNumbersOf, shownEventsOfJepsen } from "../../explain/history/jepsen-events.ts";
 import { storyOfJepsen } from "../../explain/history/jepsen-steps.ts";
 import { shownHistoryOf, storeLane } from "../../explain/history/shown-history.ts";
 import { ownTimesOf } from "../../explain/history/summary.ts";
@@ -46,11 +48,14 @@ export function pageOfHistory(read: History, checked: HistoryVerdict, argv: read
       },
     );
   }
-  const shownHistory = shownEventsOfJepsen(contents.calls, presentMask());
-  const untimed = { ...file, lacks: [...missing, "times: each event counts as one millisecond"], hasTimes: false };
-  const hasTimes = contents.calls.length > 0 && contents.calls.at(0).callMs !== undefined;
+  const ownTimes = eventNumbersOf(contents.calls);
+  const shownHistory = [
+    ...(ownTimes === undefined ? [] : [{ ...foreignMeta(format, unreported), ownTimes }]),
+    ...shownEventsOfJepsen(contents.calls, presentMask()),
+  ];
+  const untimed = { ...file, lacks: [...missing, "times: the page numbers its events instead"], hasTimes: false };
   const story = storyOfJepsen(contents.calls, firstViolationOf({ checks }), presentMask());
-  return pageOf({ ...masked({ ...run, history: [], story }), shownHistory }, { file: hasTimes ? file : untimed });
+  return pageOf({ ...masked({ ...run, history: [], story }), shownHistory }, { file: ownTimes ? untimed : file });
 }
 
 /** Other formats name no member. A watch of a robustness report has its file in that field, and no client. */

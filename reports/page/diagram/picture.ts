@@ -259,8 +259,8 @@ function legendOf({ rows }: Diagram, isError: boolean): Markup {
   const notes = [
     hasRoles && rows.some(({ event }) => !event.isOfUser && /\d\/\d/.test(event.label ?? "")) && "2/5: term 2, index 5",
     rows.some(({ event }) => event.isOfUser) && "point at a message for its whole text",
-    rows.some(({ event }) => event.isOfUser && / ×\d+$/.test(event.label ?? "")) &&
-      "×3: three such messages, apart from ids and counters",
+    rows.some(({ event }) => event.isOfUser && / \+\d+ like it$/.test(event.label ?? "")) &&
+      "+2 like it: two later messages, which can have other ids and counters",
     rows.some(({ event }) => event.kind === "lose") && "× lost",
     rows.some(({ event }) => event.kind === "send") && "dashed: still in flight",
     rows.some(({ followsGap }) => followsGap) && "dotted line: events left out",

@@ -3,6 +3,7 @@
  * keeps thirteen integers for each call.
  */
 
+import { cutText } from "../../../core/text.ts";
 import { enlarged } from "../../history/integer-lists.ts";
 import { never } from "../../history/operations.ts";
 import { type EdnValue, EdnValues, nil } from "../../history/text/edn-values.ts";
@@ -299,7 +300,7 @@ export class JepsenCalls {
   #addNemesis(event: JepsenEvent, position: number): void {
     if (this.nemesis.length >= nemesisEventsMax) return;
     const { f, value } = event;
-    const words = value === nil ? [] : [nemesisValueText(this.values, value).slice(0, nemesisLengthMax)];
+    const words = value === nil ? [] : [cutText(nemesisValueText(this.values, value), nemesisLengthMax)];
     const call =
       this.#nemesisCall?.f === f && this.#nemesisCall.process === event.process ? this.nemesis.pop() : undefined;
     this.#nemesisCall = call === undefined ? { f, process: event.process } : undefined;

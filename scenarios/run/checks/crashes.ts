@@ -82,7 +82,7 @@ export const gapsInRealTime: readonly Untested[] = [
     reason:
       "a drill can miss what a process writes just after it redirects its standard error; a store file can name that file in logs",
   },
-].map((gap) => ({ kind: "check", ...gap, isLasting: true }));
+].map((gap) => ({ kind: "check", ...gap, isLasting: true, isRoutine: true }));
 
 /** A node that exits more often without a new fault does not recover by its restarts. */
 const calmExitsMax = 3;

@@ -2,6 +2,7 @@
  * The check `member-logs`: the errors that a node logs while it goes on.
  */
 
+import { cutText } from "../../../core/text.ts";
 import type { Violation } from "../../check/verdict.ts";
 import { announces } from "../../history/logs/end-reason.ts";
 import type { ExceptionEntry, LogEntry } from "../../history/logs/entries.ts";
@@ -199,6 +200,7 @@ const gapOf = (words: string): Untested => ({
   kind: "check",
   name: `panic: ${words}`,
   reason: "a node survived this panic or exception, which only reports the error of a disk that a fault has broken",
+  isRoutine: true,
 });
 
 const doubtOfUnread = ([node, message]: readonly [string, string]): Untested =>
@@ -229,7 +231,7 @@ function violationOf({ node, entry, atMs }: Logged): Violation {
     calls: [],
     watches: [],
     member: node,
-    message: logMessageOf(entry.lines[0]).slice(0, 400),
+    message: cutText(logMessageOf(entry.lines[0]), 400),
     identity: signatureText(signature),
     signature,
     ...(isVagueAt(place, exception) && { isVague: true }),

@@ -6,6 +6,7 @@
  */
 
 import { refusals } from "../../../core/index.ts";
+import { isLeaderless } from "../../history/beliefs.ts";
 import { isUnimplemented } from "../../history/call-errors.ts";
 import type { FaultImpact, Wait } from "../../history/fault-impact.ts";
 import type { FaultEvent, HistoryEvent, RoleEvent } from "../../history/history.ts";
@@ -117,6 +118,7 @@ export function measureFaults(run: MeasuredRun): Measurement {
       ...{ atMs: event.atMs, onsetMs, fault: event.powerLoss ? "powerLoss" : event.fault, nodes: event.members },
       ...(outage && { lasted: waitOf(outage.toMs - onsetMs, outage.hasEnded ? undefined : "atLeast") }),
       newLeader: untilNewLeader(observed, roles, onsetMs),
+      ...(isLeaderless(history) && { isLeaderless: true }),
       writeGap: untilWrite(window, gaps),
       served: hasEndedEarly ? "none" : untilServed(window, attempts),
       failedCalls: failuresMs.filter((atMs) => atMs >= fromMs && atMs < toMs).length,

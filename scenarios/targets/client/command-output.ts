@@ -5,7 +5,7 @@
  * lines, the history therefore gets only the last lines of each second. Its file still has all of its standard output.
  */
 
-import { counted } from "../../../core/text.ts";
+import { counted, cutText } from "../../../core/text.ts";
 import { withoutValues } from "../../check/verdict.ts";
 import type { HistoryEvent, ProgramEvent } from "../../history/history.ts";
 import { goroutinesIn } from "../../history/logs/go-stacks.ts";
@@ -158,7 +158,7 @@ If the call is the test's own, keep it free of faults: get the key "${markerKeys
 }
 
 const quoted = (lines: readonly string[]): string =>
-  lines.map((line) => `\n  | ${line.slice(0, quotedLengthMax)}`).join("");
+  lines.map((line) => `\n  | ${cutText(line, quotedLengthMax)}`).join("");
 
 const testsText = ({ tests: [first, ...others] }: GoFailure): string =>
   `${first}${others.length === 0 ? "" : ` and ${others.length === 1 ? others[0] : `${others.length} more tests`}`}`;
@@ -173,4 +173,4 @@ const signatureOf = ({ message }: GoFailure): string =>
       .replace(/(?<!\w)-0/g, "0"),
   ).slice(0, signatureLengthMax)}`;
 
-const messageOf = ({ message }: GoFailure): string => message && `: ${message.slice(0, messageLengthMax)}`;
+const messageOf = ({ message }: GoFailure): string => message && `: ${cutText(message, messageLengthMax)}`;

@@ -3,6 +3,7 @@
  * use the same messages.
  */
 
+import { cutText } from "../../../core/text.ts";
 import type { Violation } from "../../check/verdict.ts";
 import type { Belief } from "../../history/trace.ts";
 import type { LogMoment } from "../../plan/faults/moments.ts";
@@ -88,6 +89,6 @@ export function alarmIn(member: string, line: string, mayHaveLost: () => readonl
     (line.includes(impossibleMessage) && mayHaveLost().length === 0);
   const rule = rejectedFrame.test(line) ? "peer-frame-rejected" : isUnexplained && "state-lost";
   if (rule === false) return undefined;
-  const message = logMessageOf(line).slice(0, 400);
+  const message = cutText(logMessageOf(line), 400);
   return { rule, text: `${member} logged ${shortened(line)}`, calls: [], watches: [], member, message };
 }

@@ -163,6 +163,7 @@ export function exceptionsOf(contract: Contract): Untested[] {
       name,
       reason: `the store file excludes ${subjectOf(name)}: ${reason}`,
       isLasting: true,
+      ...(checkNames.includes(name) && { isRoutine: true }),
     }),
   );
   const warnings = leftovers

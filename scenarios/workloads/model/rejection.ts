@@ -2,6 +2,7 @@
  * Puts the verdict of a search into words.
  */
 import { cutJson, differenceText, jsonText, shownJson, shownTogether } from "../json.ts";
+import { looksAlike } from "../texts.ts";
 import type { Anomaly, Call } from "../workload.ts";
 import { oneOfText, type RelatedCall } from "../wrong-answer.ts";
 import type { InvokeRequest } from "./earlier-outputs.ts";
@@ -25,7 +26,7 @@ export function anomalyOf(verdict: ModelVerdict & { verdict: "violated" }, calls
     (it, at, found) => it.call !== rejected && found.findIndex((other) => other.call === it.call) === at,
   );
   const difference =
-    expected.length === 1 && shownJson(output) === shownJson(expected[0])
+    expected.length === 1 && looksAlike(shownJson(output), shownJson(expected[0]))
       ? `; ${differenceText({ name: "the output", value: output }, { name: "the expected one", value: expected[0] })}`
       : "";
   const when = interval === undefined ? "" : ` between the times ${interval.join(" and ")}`;

@@ -3,7 +3,14 @@
  * output differ back through the longest legal order, and also the states in which each output was right.
  */
 import { cutJson } from "../json.ts";
-import { lastPeriodOf, overlapRemark, type RelatedCall, relatedCallsOf, withOverlap } from "../wrong-answer.ts";
+import {
+  asPossible,
+  lastPeriodOf,
+  overlapRemark,
+  type RelatedCall,
+  relatedCallsOf,
+  withOverlap,
+} from "../wrong-answer.ts";
 import { type Order, unlessRefused, type WrongOutput } from "./expected-outputs.ts";
 import type { Model, ModelCall } from "./rules.ts";
 
@@ -64,13 +71,15 @@ export function relatedCallsIn(
     : undefined;
   const writes = all.filter((it) => it !== wrong && !model.isRead(it) && it.call < (wrong.ret ?? 0));
   const named = sources.flatMap(([call]) => call ?? []);
-  const told = sources.map(
-    ([call, remark = ""]): Found => [call, call && overlap(call, wrong) ? withOverlap(remark) : remark],
-  );
-  return relatedCallsOf([...told, [lastRead, "the last right answer"], ...neighboursOf(wrong, named, writes)]).slice(
-    0,
-    relatedMax,
-  );
+  const told = sources.map(([call, remark = ""]): Found => {
+    const stated = call?.ret === undefined ? asPossible(remark) : remark;
+    return [call, call && overlap(call, wrong) ? withOverlap(stated) : stated];
+  });
+  return relatedCallsOf([
+    ...told,
+    [lastRead, "the last answer that some order allows"],
+    ...neighboursOf(wrong, named, writes),
+  ]).slice(0, relatedMax);
 }
 
 /** A call is not the source of a value that the model has computed, such as a sum. */

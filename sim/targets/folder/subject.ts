@@ -91,6 +91,7 @@ export function folderSubject(planned: PlannedFolder, fileSystem: Plan["fileSyst
   };
   return {
     name: folder.target,
+    title: folder.copy?.titles[0]?.title,
     hashes: [`(folder ${planned.hash})`],
     profile,
     searched,

@@ -52,6 +52,13 @@ test.each([
   expect(jobs.test.steps).toContainEqual(expect.objectContaining({ run }));
 });
 
+test("--ci keeps the settings of the store file, and limits the time of the job", () => {
+  const cwd = temporaryFolder({ "kv.ts": "" });
+  expect(init(cwd, "--ci", "kv.ts:mode=a/b").status).toBe(0);
+  const { env, jobs } = parse(readFileSync(join(cwd, workflow), "utf8"));
+  expect([env, jobs.test["timeout-minutes"]]).toEqual([{ TARGET: "./kv.ts:mode=a/b" }, 30]);
+});
+
 test("--ci keeps a workflow that exists", () => {
   const cwd = temporaryFolder({ "kv.ts": "", [workflow]: "mine" });
   expect(init(cwd, "--ci", "kv.ts")).toMatchObject({ status: 2, stderr: expect.stringContaining("exists already") });
@@ -61,6 +68,8 @@ test("--ci keeps a workflow that exists", () => {
 test.each([
   ["missing.ts", "is no store file"],
   [".", "is no store file"],
+  ["kv.ts:token=a-b-c-d", "has a secret"],
+  ["kv.ts:quick", "is no setting"],
   ["../outside.ts", "outside the working directory"],
   ["--core kv.ts", "give only one"],
 ])("--ci refuses %s, and writes nothing", (words, problem) => {

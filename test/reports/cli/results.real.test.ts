@@ -50,6 +50,17 @@ function project() {
 const failing = "sim --from fails.ts --seed 1 --jobs 1 --shrink-runs 2 --out out";
 const passing = "sim steady --seed 1 --jobs 1";
 
+test.each([
+  ["unknown", "good.txt", 2],
+  ["violated", "bad.txt", 1],
+])("check ends with %s if it cannot write the page of %s", (word, file, code) => {
+  const { status, stdout } = project().shell(`faultline check ${file} --report /dev/full 2>&1`);
+  expect([status, stdout]).toEqual([
+    code,
+    expect.stringMatching(new RegExp(`^faultline: .*\\n${word} .*\\n$(?!.)`, "ms")),
+  ]);
+});
+
 test("there are at most 20 labels, and none is a part of another but for the two about runs", () => {
   const all = Object.keys(labels);
   expect(all.length).toBeLessThanOrEqual(20);

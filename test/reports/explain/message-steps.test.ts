@@ -69,7 +69,7 @@ test.for<[string, Message[], string[]]>([
   [
     "lost heartbeats with a counter",
     Array.from({ length: 40 }, (_, n): Message => [300 + 10 * n, "n1→n2", `ping ${n}`, []]),
-    ["300 send n1 to n2: ping 0 (lost, ×40)"],
+    ["300 send n1 to n2: ping 0 (lost, and 39 like it)"],
   ],
   [
     "a long message with its value in the middle",

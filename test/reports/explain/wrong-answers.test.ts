@@ -9,7 +9,9 @@ import { shownEventsOfJepsen } from "../../../reports/explain/history/jepsen-eve
 import { storyOfJepsen } from "../../../reports/explain/history/jepsen-steps.ts";
 import { memberLanes } from "../../../reports/explain/history/members.ts";
 import { statesAt } from "../../../reports/explain/history/role-steps.ts";
+import { shownHistoryOf } from "../../../reports/explain/history/shown-history.ts";
 import { timelineOf } from "../../../reports/explain/history/timeline.ts";
+import { impactTable } from "../../../reports/explain/impact-table.ts";
 import { checkHistory, historyOfInput } from "../../../reports/files/history/check-history.ts";
 import { pageOfHistory } from "../../../reports/files/history/history-page.ts";
 import { historyOfText } from "../../../reports/files/history/read-history.ts";
@@ -20,6 +22,7 @@ import type { HistoryEvent } from "../../../scenarios/history/history.ts";
 import { operationText } from "../../../scenarios/history/operation-text.ts";
 import { unreported } from "../../../scenarios/history/operations.ts";
 import { withoutInventedRoles } from "../../../scenarios/history/upgrade.ts";
+import { measureFaults } from "../../../scenarios/run/impact/impacts.ts";
 import type { HistoryModel } from "../../../scenarios/workloads/model/recorded.ts";
 
 const queue: HistoryModel<number[]> = {
@@ -103,6 +106,55 @@ test("no call is the source of a number that the model has computed", () => {
 test("an item of a failed call has that call", () => {
   const { evidence } = explainCalls(queue, [push(7, { status: "fail" }), ...traffic(1_000), read("take", 7)]);
   expect(evidence[0]).toBe("push(7) → refused: fail, the only call with the input 7");
+});
+
+test("a call with an unknown outcome is only a possible source", () => {
+  expect(
+    explainCalls(queue, [push(7, { status: "unknown" }), read("take", 7), read("take", 7)]).evidence,
+  ).toContainEqual(expect.stringMatching(/^push\(7\) → no answer.*, which may be the source of the received 7$/));
+});
+
+test("evidence that follows a fault gets the last answers before it", () => {
+  const add = (amount: number): Made => ["add", amount, null];
+  const before = [...Array.from({ length: 12 }, () => add(1)), read("count", 12), add(3)];
+  const { contents } = historyOfInput(callsOf([...before, add(2), add(4), read("count", 99)]));
+  const events = contents.type === "events" ? contents.events : expect.unreachable();
+  const at = events.findIndex((it) => it.type === "call" && operationText(it.operation) === "add(2)");
+  const atMs = events.filter((it) => it.type !== "meta")[at - 1]?.atMs ?? 0;
+  const kill: HistoryEvent = {
+    type: "fault",
+    atMs: atMs - 0.5,
+    fault: "kill",
+    members: ["n1"],
+    result: "done",
+    detail: "",
+  };
+  const call = events.findLast((it) => it.type === "call")?.id ?? 0;
+  const violation = {
+    rule: "model-rejects",
+    text: "",
+    calls: [call],
+    watches: [],
+    wrongAnswer: { call, expected: "21", received: "99" },
+  };
+  const told = violationOf({ checks: [resultOf("model", [violation], 1, "")], history: events.toSpliced(at, 0, kill) });
+  expect(told?.steps.map(({ text }) => text.replace(/^call \d+: /, ""))).toEqual([
+    "count() → 12, the last count before the fault",
+    "add(3) → null, the last acknowledged call before the fault",
+    "n1 is killed",
+    "count() → 99",
+  ]);
+});
+
+test("long inputs keep their quotes and their remarks, and look different", () => {
+  const register: HistoryModel<string> = {
+    initial: "",
+    calls: { set: { step: (_, value: string) => value }, get: { allows: (value, _, it) => it === value } },
+  };
+  const [old, fresh] = [1, 2].map((number) => `${"0123456789abcdef".repeat(10)}-${number}`);
+  const { evidence } = explainCalls(register, [["set", old, null], ["set", fresh, null], read("get", old)]);
+  expect(evidence[0]).toMatch(/^set\(("[\da-f…]+" #\w{4})\) → null, the source of the received \1$/);
+  expect(new Set(evidence.slice(0, 2).map((text) => text.split(" → ")[0])).size).toBe(2);
 });
 
 const hundred = Array.from({ length: 100 }, (_, at) => 100 + at);
@@ -222,6 +274,27 @@ test("a stale read of Jepsen has its writes and the active fault, and counts the
 });
 
 test.each([
+  ["isolate", "heal"],
+  ["partition-majority", "heal"],
+  ["partition-start", "partition-stop"],
+  ["scramble", "mend"],
+])("a nemesis with %s and %s shows its last action, and no fault that had ended", (fault, repair) => {
+  const actionsAfter = (...last: string[]) =>
+    explainJepsen([
+      fault,
+      repair,
+      fault,
+      repair,
+      ...last,
+      ...writes(100),
+      "write 1",
+      "write 2",
+      "read nil 1",
+    ]).texts.filter((text) => text.startsWith("nemesis"));
+  expect([actionsAfter(fault), actionsAfter()]).toEqual([[`nemesis: :${fault}`], [`nemesis: :${repair}`]]);
+});
+
+test.each([
   ['[:isolated {"n2" #{"n3" "n1"} "n1" #{"n2"} "n3" #{"n2"}}]', "n1 n3 | n2"],
   ["{:a [:b :c] :b [:a :c] :c [:a :b]}", "a | b | c"],
   ['{"n1" #{"n3"} "n2" #{} "n3" #{"n1"}}', '{"n2" #{} "n3" #{"n1"} "n1" #{"n3"}}'],
@@ -312,4 +385,23 @@ test.each([
   const history = withoutInventedRoles([meta, ...before.map(role(0)), ...pause]);
   expect(memberLanes(history, 30)[0]?.spans.at(-1)).toMatchObject({ fromMs: 20, state });
   expect([statesAt(history, 15), statesAt(history, 25)]).toEqual(["n1: paused", undefined]);
+});
+
+test.each([
+  [["n1"], "leader"],
+  [["n1", "n2"], "follower"],
+] as const)("a drill of %j without a leader shows no role", (members, role) => {
+  const history: HistoryEvent[] = [
+    { ...foreignMeta("./kv.ts", unreported), members },
+    { type: "role", atMs: 1, member: "n1", role, term: 0 },
+    { type: "fault", atMs: 2, fault: "kill", members: ["n1"], result: "done", detail: "" },
+    { type: "role", atMs: 3, member: "n1", role: "unreachable", term: 0 },
+    { type: "role", atMs: 4, member: "n1", role, term: 0 },
+  ];
+  const shown = shownHistoryOf(history);
+  expect(JSON.stringify(shown)).not.toContain("leader");
+  expect(memberLanes(shown, 9)[0]?.spans.map(({ state }) => state)).toEqual(["unseen", "unreachable", "unseen"]);
+  expect(statesAt(history, 3)).toBeUndefined();
+  const impacts = measureFaults({ history, outcomes: [], probes: [] }).faults.map(({ impact }) => impact);
+  expect(impactTable({ impacts })[0]).toMatch(/node +no writes/);
 });

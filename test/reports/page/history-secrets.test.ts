@@ -1,12 +1,19 @@
 /*
  * The page of a checked history has no secret, neither in its text nor in the packed data of its timeline.
  */
+
+import { readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
 import { gunzipSync } from "node:zlib";
-import { expect, onTestFinished, test } from "vitest";
+import * as fc from "fast-check";
+import { expect, onTestFinished, test, vi } from "vitest";
+import { runCheck } from "../../../reports/cli/check-command.ts";
 import { checkHistory } from "../../../reports/files/history/check-history.ts";
 import { pageOfHistory } from "../../../reports/files/history/history-page.ts";
 import { historyOfText } from "../../../reports/files/history/read-history.ts";
 import { beginSecrets, hideSecrets } from "../../../reports/host/secrets.ts";
+import { printedBy } from "../../kit/printed.ts";
+import { temporaryFolder } from "../../kit/temporary-folder.ts";
 
 const secret = "s3cr3t-Zq81xv";
 
@@ -52,3 +59,79 @@ test.each([
   expect(timeline).toContain("***");
   expect([page, timeline].map((text) => text.includes(secret))).toEqual([false, false]);
 });
+
+const register = `export default { initial: null, calls: { set: { step: (_, value) => value }, get: { allows: (value, _, it) => it === value } } };`;
+const linesOf = (calls: readonly object[]): string =>
+  calls
+    .map((it, at) =>
+      JSON.stringify({
+        ...("op" in it && { id: at + 1 }),
+        client: 0,
+        call: 2 * at,
+        ret: 2 * at + 1,
+        status: "ok",
+        ...it,
+      }),
+    )
+    .join("\n");
+
+/** Two writes, and a read of the first one. */
+const staleReads = {
+  keys: (old: string, fresh: string): string =>
+    `{"type":"meta","format":1}\n${linesOf([...[old, fresh].map((value) => ({ op: "put", key: "a", value })), { op: "get", key: "a", out: old }])}`,
+  model: (old: string, fresh: string): string =>
+    linesOf([...[old, fresh].map((input) => ({ name: "set", input })), { name: "get", output: old }]),
+  jepsen: (old: string, fresh: string): string =>
+    [
+      ["kill", old],
+      ["write", old],
+      ["write", fresh],
+      ["read", old],
+    ]
+      .flatMap(([f, value]) =>
+        (f === "kill" ? ["info"] : ["invoke", "ok"]).map(
+          (type) =>
+            `{:process ${f === "kill" ? ":nemesis" : 0}, :type :${type}, :f :${f}, :value ${JSON.stringify(value)}}`,
+        ),
+      )
+      .join("\n"),
+};
+
+test.each(["keys", "model", "jepsen"] as const)(
+  "no six characters of a secret appear, wherever it lies in a value (%s)",
+  async (format) => {
+    onTestFinished(() => void beginSecrets());
+    onTestFinished(() => void vi.unstubAllEnvs());
+    const folder = temporaryFolder({ "model.mjs": register });
+    const [path, report] = [join(folder, "history"), join(folder, "page.html")];
+    const argv = [path, "--verbose", "--json", ...(format === "model" ? ["--model", join(folder, "model.mjs")] : [])];
+    const secrets = fc.constantFrom(
+      ["Zq8xW4vN7pLm3TkR5s", "Hb2cY6uJ9dFg1QwE7a"],
+      ["quokka yodlz/vexing-fjords+waltz,nymph", "quokka yodlz/vexing-glyphs+zephyr,oxbow"],
+    );
+    const length = fc.integer({ min: 0, max: 170 });
+    const property = fc.asyncProperty(
+      secrets,
+      length,
+      length,
+      fc.option(fc.nat(20)),
+      async (pair, before, after, gap) => {
+        // The values differ in their secrets, or shortly before the same one.
+        const [old = "", fresh = ""] = pair.map((own, at) =>
+          ["=".repeat(before), gap === null ? own : `${at}${"=".repeat(gap)}${pair[0]}`, "=".repeat(after)].join(""),
+        );
+        writeFileSync(path, staleReads[format](old, fresh));
+        for (const [at, value] of pair.entries()) vi.stubEnv(`FAULTLINE_SECRET_${at}`, value);
+        const { stdout, stderr } = await printedBy(() => runCheck([...argv, "--report", report]));
+        expect(stderr).toMatch(/^violated /m);
+        expect(JSON.parse(stdout).verdict).toBe("violated");
+        const page = readFileSync(report, "utf8");
+        const timeline = gunzipSync(Buffer.from(/id="lanes-data">([^<]*)</.exec(page)?.[1] ?? "", "base64")).toString();
+        const all = [stdout, stderr, page, timeline].join();
+        const pieces = pair.flatMap((it) => Array.from({ length: it.length - 5 }, (_, at) => it.slice(at, at + 6)));
+        expect(pieces.filter((piece) => all.includes(piece))).toEqual([]);
+      },
+    );
+    await fc.assert(property, { numRuns: 60 });
+  },
+);

@@ -139,7 +139,7 @@ test("an output that looks like the expected one is shown where it differs", () 
     calls: { take: { allows: (it, _, out) => it === out } },
   };
   expect(checkHistory([take(`${text}b`)], { model: reading }).detail).toContain(
-    'the output has "b" at character 200, but the expected one has "a"',
+    'the output has "…b" at character 200, but the expected one has "…a"',
   );
 });
 

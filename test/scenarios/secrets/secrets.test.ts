@@ -138,3 +138,12 @@ test("the end of a secret is hidden after a cut, and another text with the same 
   const texts = ['"abc…battery-staple-7 x"', '"abc…lottery-staple-7"'];
   expect(texts.map(maskOf(["correct-battery-staple-7"]))).toEqual(['"abc…*** x"', '"abc…lottery-staple-7"']);
 });
+
+test("a generated piece of a secret is hidden without a cut, and a word of one is not", () => {
+  const mask = maskOf(["postgres-Zq8xW4vN7pLm3TkR5s"]);
+  expect(["got q8xW4vN7pL!", "postgres is down", "…stgres-Z…"].map(mask)).toEqual([
+    "got ***!",
+    "postgres is down",
+    "…***…",
+  ]);
+});

@@ -147,16 +147,17 @@ test("a search is short below 150 runs in all its shards, and a folder's until i
   const ofServices = { ...search, neededRuns: 150, points: [{ name: "kill", runs: 9, total: 9 }] };
   expect(judge(ofServices).account.short).toMatchObject({ unit: "runs", done: 1 });
   const small = { scenario: "raft", runs: 500, tally: emptyTally };
-  expect(linesOfAccount(judge({ ...search, unlisted: [small], shardCount: 2 }).account, "holds").at(-2)).toContain(
+  expect(linesOfAccount(judge({ ...search, unlisted: [small], shardCount: 2 }).account, "holds").at(-1)).toContain(
     "1 counted run in each of 2 shards",
   );
   const { account, untested } = judge({ ...search, points: [{ name: "kill", runs: 2, total: 9 }] });
   expect(shown(linesOfAccount(account, "holds"))).toEqual([
-    "tried    kill at 2 of 9 points",
-    "excused  2 errors: disk error (2); these do not count as failures",
-    "untested the search has tried only 2 of 9 points",
-    "         for a sufficient search, run: faultline sim",
+    "tried    kill at 2 of 9 points; 2 errors excused",
+    "untested the search has tried only 2 of 9 points; run: faultline sim",
   ]);
+  expect(shown(linesOfAccount(account, "holds"), true)).toContain(
+    "excused  2 errors: disk error (2); these do not count as failures",
+  );
   const fullTextOf = (faults: Account["faults"]) =>
     shown(linesOfAccount({ ...account, faults }, "violated"), true).join("\n");
   expect(fullTextOf({ kill: 1 })).toMatch(/2 of 9 with kill; points with the same outcome can share one run$/m);
@@ -188,6 +189,17 @@ test("only a search names the faults that never occurred, each once and as a use
     "untested faults fullDisk, lostDisk, operation compact (see --verbose)",
   ]);
   expect(linesOfGaps(judgement)).toEqual([]);
+});
+
+test("routine gaps share one line, and a survived error of a disk is a detail", () => {
+  const routine = { kind: "check", reason: "why", isRoutine: true } as const;
+  const untested = [
+    ...["exits", "log files"].map((name) => ({ ...routine, name, isLasting: true }) as const),
+    { ...routine, name: "panic: OSError" },
+  ];
+  const lines = linesOfGaps({ ...judge({ runs: [run] }), untested }, { isSearch: true, wantsEachFault: false });
+  expect(shown(lines)).toEqual(["untested checks exits, log files (see --verbose)"]);
+  expect(shown(lines, true).filter((line) => line.endsWith(": why"))).toHaveLength(3);
 });
 
 test("of much work that was cut off, the terminal shows a few entries, and counts the others", () => {
@@ -256,7 +268,7 @@ test("a merge adds up the accounts of its shards in each output", async () => {
   expect(text).toMatch(
     /^tried .* under 2 kill, 2 powerLoss, 2 clockAhead$[\s\S]*longest injected outage 1.20 s\n +4 skipped[\s\S]*^untested no run had .*clockBack/m,
   );
-  expect(text).toMatch(/^untested .* 2 runs .*\n.*, run: faultline sim --search-runs 150$/m);
+  expect(text).toMatch(/^untested .* 2 runs .*; run: faultline sim --search-runs 150$/m);
   expect(json.account).toMatchObject({ runs: 2, faults: { kill: 2 } });
   expect(page).toMatch(/Short search.*Faults by kind.*Never occurred.*clockBack.*Calls by kind/s);
 });
@@ -280,6 +292,12 @@ test("check lists a kind of call that never succeeded as not tested", async () =
     "tried    4 calls (2 answered)\n         0 refused, 2 with an unknown outcome\n         cas 0 ok, 2 unknown; read 1 ok; write 1 ok",
   );
   expect(text).toContain("untested call cas: it never succeeded in 2 calls");
+});
+
+test("check invents no times for a history without any", async () => {
+  const text = await checked("0 :ok :read 7");
+  expect(text).toMatch(/^ +3 >call +line 3, /m);
+  expect(text).not.toMatch(/\d\.\d{3} s/);
 });
 
 test("check explains a read of nil only if Knossos would pass the history", async () => {

@@ -14,8 +14,8 @@ test.each<[unknown, unknown, string]>([
   [items, items.filter((item) => item !== 50), "n1 has 50 at [50], but n2 has 51"],
   [items, items.slice(0, -1), "n1 has 59 at [59], but n2 has nothing"],
   [{ long, map: {} }, { long, map: { constructor: 1 } }, "n1 has nothing at .map.constructor, but n2 has 1"],
-  [{ text: `${long}😀` }, { text: `${long}😁` }, 'n1 has "😀" at character 200 of .text, but n2 has "😁"'],
-  [long, `${long}y`, 'n1 has nothing at character 200, but n2 has "y"'],
+  [{ text: `${long}😀` }, { text: `${long}😁` }, 'n1 has "…😀" at character 200 of .text, but n2 has "…😁"'],
+  [long, `${long}y`, 'n1 has nothing at character 200, but n2 has "…y"'],
   [1, 2, "n1 has 1, but n2 has 2"],
 ])("a disagreement after the healing names the first place that differs: %$", (one, other, difference) => {
   const calls = [one, other].map((value, id) => ({
@@ -47,5 +47,5 @@ test("a read of a register is shown where it differs from a long value", async (
     `0 :ok :read ${read}`,
   ];
   const history = await readHistory(Readable.from([`${lines.join("\n")}\n`]), { workload: "register" });
-  expect(JSON.stringify(checkHistory(history))).toMatch(/with \\"99 56 .* at byte 156, but .* with \\"55 56 /);
+  expect(JSON.stringify(checkHistory(history))).toMatch(/with \\"…99 56 .* at byte 156, but .* with \\"…55 56 /);
 });

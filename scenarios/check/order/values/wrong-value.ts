@@ -5,6 +5,7 @@
 import { never } from "../../../history/operations.ts";
 import { differingPart, looksAlike } from "../../../workloads/texts.ts";
 import {
+  asPossible,
   lastPeriodOf,
   oneOfText,
   outputsShownMax,
@@ -61,7 +62,10 @@ export function wrongValueOf(wrong: Operation, key: KeyOrder): WrongAnswer | und
     ...legal.slice(0, 2).map((value) => [writerOf(value), "the source of an expected value"] as const),
   ] as const;
   const related = relatedCallsOf([
-    ...sources.map(([it, remark]) => [it, it && overlaps(it) ? withOverlap(remark) : remark] as const),
+    ...sources.map(
+      ([it, remark]) =>
+        [it, it?.ret === never ? asPossible(remark) : it && overlaps(it) ? withOverlap(remark) : remark] as const,
+    ),
     ...writes
       .filter(overlaps)
       .slice(-2)

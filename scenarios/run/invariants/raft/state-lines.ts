@@ -3,6 +3,7 @@
  * that depends on that state.
  */
 
+import { cutText } from "../../../../core/text.ts";
 import { printable } from "../../../history/logs/identity.ts";
 import { type Conclusion, notTested } from "../../checks/conclusion.ts";
 import { Mistake } from "../mistake.ts";
@@ -44,7 +45,7 @@ export class StateLines {
     const earlier = this.#unreadable.get(name);
     if (earlier !== undefined) throw new Mistake(earlier);
     const errorText = (problem: string): string =>
-      `a state line of ${name} is wrong: ${problem}\n  ${printable(line.slice(0, quotedMax))}`;
+      `a state line of ${name} is wrong: ${problem}\n  ${printable(cutText(line, quotedMax))}`;
     const { index = 0, 0: found = "" } = marker.exec(line) ?? {};
     const json = line.slice(index + found.length).replace(colours, "");
     try {

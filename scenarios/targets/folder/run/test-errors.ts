@@ -3,6 +3,7 @@
  * the identities of complaints.ts, so these stay as they are, even where another line has the error.
  */
 
+import { cutText } from "../../../../core/text.ts";
 import { exactIdentityOf, printable } from "../../../history/logs/identity.ts";
 import { type Complaint, complaintsIn, failedGoTestsIn, linesAfter } from "./complaints.ts";
 import { locationIn } from "./test-location.ts";
@@ -56,7 +57,7 @@ export function testErrorsIn(lines: readonly string[]): TestError[] {
     if (test) {
       const error = oneLine(test.lines ?? [test.error]);
       // After "Expected values to be strictly equal:", the values are in the next lines.
-      const summary = test.error.endsWith(":") ? error.slice(0, summaryLengthMax) : test.error;
+      const summary = test.error.endsWith(":") ? cutText(error, summaryLengthMax) : test.error;
       return { name: test.name, identity: test.name, summary, error, location };
     }
     const own = lines.filter((line) => !ofLauncher.test(line));

@@ -2,6 +2,7 @@
  * What the error of a failed test says. Only the setting `allowError` lets it cause a finding by itself.
  */
 
+import { cutText } from "../../../../core/text.ts";
 import { claimOf } from "../../../run/excuses/words.ts";
 import { type ExcusedFailure, testNameText, withoutIds } from "../../../verdict/excused-failures.ts";
 import { doubtOf, type Untested } from "../../../verdict/untested.ts";
@@ -70,7 +71,7 @@ export function reportsBroken(
 
 /** For an interrupted test whose error is not that of its request. */
 export function doubtOfTest(failed: FailedTest): Untested {
-  const error = withoutIds(firstErrorOf(failed)).slice(0, errorLengthMax);
+  const error = cutText(withoutIds(firstErrorOf(failed)), errorLengthMax);
   return doubtOf(
     `${isAssertion(error) ? testNameText(failed.title) : "a test"} fails after a broken request: ${error}`,
     `that is a bug if your code has turned the failed request into a wrong answer; ${lineForHonest(failed)}`,
@@ -97,7 +98,7 @@ export function excusedFailureOf(failed: FailedTest, by: string, request: Logged
     test: title,
     ...(location && { location }),
     ...(fault && { fault }),
-    error: error.length > errorLengthMax ? `${error.slice(0, errorLengthMax)}…` : error,
+    error: cutText(error, errorLengthMax),
     isAssertion: isAssertion(firstErrorOf(failed)),
     by,
     runs: 1,

@@ -5,6 +5,7 @@
  * It also finds out whether the file takes letters of several bytes. The server may refuse them. If it damages them, that is a doubt.
  */
 
+import { cutText } from "../../../../core/text.ts";
 import type { Baseline } from "../../../plan/plan.ts";
 import type { Machines } from "../../../run/faults/machines.ts";
 import { callMsOf } from "../../../run/session/final.ts";
@@ -121,7 +122,7 @@ function* refusalOfLargestValue(world: StudiedWorld): Work<string | undefined> {
   for (const node of world.nodes) {
     const result = yield* attempt(world, node, write);
     if ("value" in result) return undefined;
-    errors.add(JSON.stringify(result.error.message.slice(0, errorLengthMax)));
+    errors.add(JSON.stringify(cutText(result.error.message, errorLengthMax)));
   }
   return (yield* succeeds(world, write, isAny)) ? undefined : [...errors].join(", ");
 }

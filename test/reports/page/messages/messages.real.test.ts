@@ -91,8 +91,8 @@ test.skipIf(hasNoBrowser)("the diagram of a chatty Raft has a few readable arrow
     expect.arrayContaining([
       expect.objectContaining({
         isLost: true,
-        label: expect.stringMatching(/^append from:\d term:2 .* ×\d+$/),
-        whole: expect.stringMatching(/^n\d→n\d \{ type: 'append', .* \} \(lost, ×\d+\)$/),
+        label: expect.stringMatching(/^append from:\d term:2 .* \+\d+ like it$/),
+        whole: expect.stringMatching(/^n\d→n\d \{ type: 'append', .* \} \(lost, and \d+ like it\)$/),
       }),
       expect.objectContaining({ isLost: false, label: expect.stringMatching(/^append .*term:2 .*value:v\d+/) }),
     ]),

@@ -39,7 +39,7 @@ describe.skipIf(lack)(`faultline crash${lack ? ` (${lack})` : ""}`, () => {
 
   test.each([
     ["sort a >t && mv t a && chmod 600 a", 1, /after a kill, a has the mode 6[46]4 \(old: 600, new: 600\)/],
-    ["umask 77; sort a >t && mv t a", 0, /^holds/m],
+    ["umask 77; sort a >t && mv t a", 0, /^run +sh, .*^holds/ms],
   ])("a private file under %s", (script, status, shows) => {
     const folder = temporaryFolder({ a: "2\n1\n" });
     chmodSync(join(folder, "a"), 0o600);
