@@ -161,7 +161,11 @@ export function faultMistakesOf(
   const untold = new Set(history.filter((event) => event.type === "fault"));
   const mistakes: string[] = [];
   for (const { atMs, text } of steps.filter(({ kind }) => kind === "fault")) {
-    const event = [...untold].find((it) => it.atMs === atMs && describes(text, it));
+    // The step of a fault also tells the interrupt that has triggered it.
+    const moment = [...untold].findLast((it) => it.atMs <= atMs && tellsMoment(text, it));
+    const own = moment === undefined ? text : text.replace(`${moment.members}${momentOf(moment)}`, "");
+    const event = [...untold].find((it) => it.atMs === atMs && describes(own, it));
+    if (moment !== undefined) untold.delete(moment);
     if (event === undefined) mistakes.push(`did not happen at ${atMs} ms: ${text}`);
     else untold.delete(event);
     if (event?.fault === "resume" && !event.members.every((node) => hasPauseBefore(event, node, history)))
@@ -170,6 +174,15 @@ export function faultMistakesOf(
   const missing = isComplete ? [...untold].filter((it) => needsStep(it) && !isReplacedRate(it, history)) : [];
   return [...mistakes, ...missing.map(({ atMs, fault, members }) => `has no step at ${atMs} ms: ${fault} ${members}`)];
 }
+
+const momentOf = ({ detail }: FaultEvent): string => detail.replace(/^it\b/, "");
+
+const tellsMoment = (text: string, event: FaultEvent): boolean =>
+  event.fault === "interrupt" &&
+  event.result === "done" &&
+  event.members.length > 0 &&
+  !/\ba fault /.test(text) &&
+  text.includes(momentOf(event));
 
 const hasPauseBefore = (resume: FaultEvent, node: string, history: readonly HistoryEvent[]): boolean =>
   history
