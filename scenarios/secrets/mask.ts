@@ -42,6 +42,8 @@ const cutMark = / ?(?:…|\.{3}) ?/g;
 const cutPieceMin = 6;
 /** A shorter piece would occur in hashes by chance. */
 const generatedPieceMin = 8;
+/** A word that a person has chosen, such as "k8scluster", can also name a call or a folder, which must stay readable. */
+const isGenerated = (word: string): boolean => word.length >= 16 && (word.match(/\d+/g)?.length ?? 0) >= 3;
 const longWord = new RegExp(`[A-Za-z\\d]{${generatedPieceMin},}`, "g");
 
 /**
@@ -53,7 +55,9 @@ export function maskOfValues(secrets: readonly string[]): Mask {
   const forms = [...new Set(secrets.flatMap(formsOf))].sort((a, b) => b.length - a.length);
   const whole = new RegExp(forms.map((form) => RegExp.escape(form)).join("|"), "g");
   const generated = new Set(
-    forms.flatMap((form) => [...wordPiecesOf(form)].flatMap(([piece]) => (/\d\D+\d|\D\d+\D/.test(piece) ? piece : []))),
+    forms
+      .flatMap((form) => form.match(longWord)?.filter(isGenerated) ?? [])
+      .flatMap((word) => [...wordPiecesOf(word)].flatMap(([piece]) => (/\d\D+\d|\D\d+\D/.test(piece) ? piece : []))),
   );
   return (text) => {
     const places = [...piecesAtCuts(text, forms)];

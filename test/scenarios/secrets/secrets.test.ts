@@ -147,3 +147,8 @@ test("a generated piece of a secret is hidden without a cut, and a word of one i
     "…***…",
   ]);
 });
+
+test("a name that shares a word with a password stays, even if the word has digits", () => {
+  const texts = ["s3upload(1)", "out/k8scluster/report.html", "k8sclusterproduction"];
+  expect(texts.map(maskOf(["s3upload-Xy!9", "k8sclusterproduction2!"]))).toEqual(texts);
+});
