@@ -4,7 +4,7 @@
 import type { FaultEvent } from "../../../scenarios/history/history.ts";
 import { isRepairName, traitsOfFault } from "../../../scenarios/plan/faults/faults.ts";
 import { asOutage, faultPeriodsOf } from "../../../scenarios/verdict/fault-periods.ts";
-import { type LastingFault, nemesisFaultsOf } from "./nemesis.ts";
+import { type LastingFault, nemesisAction, nemesisFaultsOf } from "./nemesis.ts";
 
 export interface Span {
   readonly fromMs: number;
@@ -17,7 +17,7 @@ const nearFaultsMax = 5;
 
 /**
  * Returns those faults with their repairs. If there are many, the earlier spans and the later faults come first, and
- * mere slowdowns last. The names of a nemesis can mislead, so its last action before the first span is always among them.
+ * mere slowdowns last. The names of a nemesis can mislead, so its last actions before the first span are always among them.
  *
  * @param spans the times of the calls, with the most important one first
  */
@@ -34,8 +34,23 @@ export function faultsNear(events: readonly FaultEvent[], spans: readonly Span[]
     .sort((a, b) => isSlowdown(a) - isSlowdown(b))
     .slice(0, nearFaultsMax)
     .flatMap(({ event, repair }) => (repair !== undefined && repair.atMs <= endMs ? [event, repair] : [event]));
-  const last = events.findLast(({ fault, atMs }) => fault === "nemesis" && atMs <= (spans[0]?.fromMs ?? -1));
-  return last === undefined || chosen.includes(last) ? chosen : [...chosen, last];
+  return [...new Set([...chosen, ...lastActionsOf(events, faults, spans[0]?.fromMs ?? -1)])];
+}
+
+/**
+ * The last action of the nemesis, with the fault that it repairs. An action without a known end may still last, so the
+ * latest one of each such name counts too.
+ *
+ * @param faults the latest first
+ */
+function lastActionsOf(events: readonly FaultEvent[], faults: readonly LastingFault[], untilMs: number): FaultEvent[] {
+  const isEarlier = ({ fault, atMs }: FaultEvent): boolean => fault === "nemesis" && atMs <= untilMs;
+  const last = events.findLast(isEarlier);
+  if (last === undefined) return [];
+  const repaired = faults.find(({ repair }) => repair === last)?.event ?? [];
+  const open = faults.flatMap(({ event, toMs }) => (isEarlier(event) && toMs === event.atMs ? event : []));
+  const latest = [...Map.groupBy(open, ({ detail }) => nemesisAction(detail)).values()].map(([event]) => event);
+  return [last, repaired, latest.slice(0, nearFaultsMax)].flat();
 }
 
 /** The table of faults names no repair for these. */

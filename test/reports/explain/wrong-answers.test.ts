@@ -277,8 +277,7 @@ test.each([
   ["isolate", "heal"],
   ["partition-majority", "heal"],
   ["partition-start", "partition-stop"],
-  ["scramble", "mend"],
-])("a nemesis with %s and %s shows its last action, and no fault that had ended", (fault, repair) => {
+])("a nemesis with %s and %s shows its last fault and its repair, and no earlier one", (fault, repair) => {
   const actionsAfter = (...last: string[]) =>
     explainJepsen([
       fault,
@@ -291,7 +290,17 @@ test.each([
       "write 2",
       "read nil 1",
     ]).texts.filter((text) => text.startsWith("nemesis"));
-  expect([actionsAfter(fault), actionsAfter()]).toEqual([[`nemesis: :${fault}`], [`nemesis: :${repair}`]]);
+  const [begun, ended] = [`nemesis: :${fault}`, `nemesis: :${repair}`];
+  expect([actionsAfter(fault), actionsAfter()]).toEqual([[begun], [begun, ended]]);
+});
+
+test.each([
+  { actions: ["scramble", "mend", "scramble", "mend"], shown: ["scramble", "mend"] },
+  { actions: ["isolate", "rejoin", "isolate", "bump-clock"], shown: ["rejoin", "isolate", "bump-clock"] },
+  { actions: ["partition", "kill", "start"], shown: ["partition", "kill", "start"] },
+])("the steps have each action of $actions that may last, and a repair has its fault", ({ actions, shown }) => {
+  const { texts } = explainJepsen([...actions, ...writes(100), "write 1", "write 2", "read nil 1"]);
+  expect(texts.filter((text) => text.startsWith("nemesis"))).toEqual(shown.map((action) => `nemesis: :${action}`));
 });
 
 test.each([
