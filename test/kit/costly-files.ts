@@ -1,5 +1,5 @@
 /*
- * The files that take more than about three seconds. `npm test` leaves them out, so that it ends within three minutes.
+ * The files that take more than about three seconds. `npm test` leaves them out, so that it stays short.
  * `npm run test:costly` runs them, and `.ci/run` runs both.
  */
 
@@ -63,6 +63,7 @@ export const costlyFiles: readonly string[] = [
   "test/reports/host/output-streams.real.test.ts",
   "test/reports/host/repeat.real.test.ts",
   "test/reports/load/scenario-file.test.ts",
+  "test/reports/page/history-secrets.test.ts",
   "test/reports/page/messages/messages.real.test.ts",
   "test/reports/page/script.real.test.ts",
   "test/scenarios/check/damaged-histories.test.ts",

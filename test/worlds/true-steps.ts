@@ -162,7 +162,7 @@ export function faultMistakesOf(
   const mistakes: string[] = [];
   for (const { atMs, text } of steps.filter(({ kind }) => kind === "fault")) {
     // The step of a fault also tells the interrupt that has triggered it.
-    const moment = [...untold].findLast((it) => it.atMs <= atMs && tellsMoment(text, it));
+    const moment = [...untold].findLast((it) => it.atMs <= (atMs ?? -1) && tellsMoment(text, it));
     const own = moment === undefined ? text : text.replace(`${moment.members}${momentOf(moment)}`, "");
     const event = [...untold].find((it) => it.atMs === atMs && describes(own, it));
     if (moment !== undefined) untold.delete(moment);
