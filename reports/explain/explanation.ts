@@ -145,7 +145,7 @@ export function violationOf(given: CheckedHistory): Omit<Explanation, "repeat"> 
     losses && divergence === undefined ? new FaultEvidence(run.history ?? []).ofLosses(violation) : undefined;
   // Node's assertions give their values below the first line.
   const words = violation.rule === "AssertionError" && /^.*:\n/.test(text) ? text.replace(/\s+/g, " ").trim() : text;
-  // The replay of a shrunk plan knows of no shrinking, and must tell the same.
+  // A plan does not record that it was shrunk. So a small one counts as shrunk, and its replay has the steps of the search.
   const isShrunk = run.shrinking !== undefined || (isGuestPlan(run.plan) && sizeOf(run.plan) <= readableParts);
   const whole = run.story ?? storyOf(run, violation, { divergence, loss, trace: run.trace, isShrunk });
   const { wrongAnswer, suspects = [] } = violation;

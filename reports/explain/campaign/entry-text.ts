@@ -30,7 +30,7 @@ function linesOfEntry(entry: Cause, how: { readonly hidesSteps: boolean }, notSh
   const triggers = [...new Set(twins.map(({ trigger }) => trigger))].join(", ").replaceAll(", after ", ", ");
   const seeds = areAtPoints(runs) ? "" : `: ${seedsText([example, ...runs.filter((run) => run !== example)])}`;
   const others = harms.filter((harm) => !sideEffects.includes(harm));
-  // A consequence names no run, so its faults would seem to be those of the shrunk one.
+  // A further signature names faults of the run before shrinking, which a reader would look for in the shrunk steps.
   const isDetail = (harm: string): boolean =>
     twins.some(({ cause }) => harm.startsWith(cause)) ||
     (example.summary.shrinking !== undefined && entry.causes.some(({ cause }) => cause === harm));

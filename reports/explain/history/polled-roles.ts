@@ -20,7 +20,10 @@ export const startsAsFollower = (meta: HistoryMeta | undefined): boolean =>
 export const isPolled = ({ role, isLogged }: RoleEvent, meta: HistoryMeta | undefined): boolean =>
   !startsAsFollower(meta) && !isLogged && role !== "down" && role !== "paused" && role !== "unreachable";
 
-/** Each event keeps its position. A doubtful role gets term 0, which means unknown. A sole node of a store leads nobody. */
+/**
+ * Each event keeps its position. A doubtful role gets term 0, which means unknown. A drill records the sole node of a store
+ * as the leader, so that role is removed.
+ */
 export function withCredibleTerms(history: readonly HistoryEvent[]): readonly HistoryEvent[] {
   if (history.find((event) => event.type === "meta")?.world !== "real") return history;
   if (isLeaderless(history))

@@ -38,7 +38,7 @@ const weights = {
   lastNews: 55,
   rare: 55,
   news: 15,
-  /** The latest message gets all of it, in addition. */
+  /** An addition that grows from 0 for the first message to this weight for the last. */
   recent: 10,
   least: 30,
 } as const;
@@ -58,7 +58,7 @@ const shares = {
 } as const;
 /** A value explains more where it fails to arrive in time, or comes back. */
 const unusualValueFactor = 1.3;
-/** Each new connection has the same one. */
+/** The handshake of a WebSocket is equal for each connection, so it explains nothing. */
 const handshake = /^(?:101 |GET .* \| upgrade: )/i;
 const causesMax = 3;
 const nearMs = 1_000;
