@@ -108,5 +108,5 @@ const modifiedAtMs = (path: string): number | undefined => statSync(path, { thro
 /** The member removes files meanwhile. */
 function newestBelow(directory: string): number {
   const names = unlessGone(() => readdirSync(directory, { recursive: true, encoding: "utf8" })) ?? [];
-  return Math.max(...["", ...names].map((name) => modifiedAtMs(join(directory, name)) ?? 0));
+  return ["", ...names].reduce((newest, name) => Math.max(newest, modifiedAtMs(join(directory, name)) ?? 0), 0);
 }

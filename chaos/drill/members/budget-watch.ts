@@ -114,15 +114,23 @@ export class BudgetWatch {
 export async function fileSizesBelow(root: string, shownAs: string): Promise<FileSizes> {
   const [directories, sizes]: [string[], [string, number][]] = [[root], []];
   for (const directory of directories) {
-    for (const name of (await unlessMissing(readdir(directory), hidden)) ?? []) {
-      const path = join(directory, name);
-      const status = await unlessMissing(lstat(path), hidden);
-      if (status?.isDirectory()) directories.push(path);
-      if (status) sizes.push([join(shownAs, relative(root, path)), Math.max(pageBytes, 512 * status.blocks)]);
+    const names = (await unlessMissing(readdir(directory), hidden)) ?? [];
+    const shown = join(shownAs, relative(root, directory));
+    for (let from = 0; from < names.length; from += filesAtOnce) {
+      const batch = names.slice(from, from + filesAtOnce);
+      const found = await Promise.all(batch.map((name) => unlessMissing(lstat(join(directory, name)), hidden)));
+      for (const [at, name] of batch.entries()) {
+        const status = found[at];
+        if (status?.isDirectory()) directories.push(join(directory, name));
+        if (status) sizes.push([join(shown, name), Math.max(pageBytes, 512 * status.blocks)]);
+      }
     }
   }
   return sizes;
 }
+
+/** With one file at a time, a node creates its files faster than the drill measures them. */
+const filesAtOnce = 200;
 
 /** A server may change its user, and close its directory to that of the drill. */
 const hidden = ["ENOENT", "ENOTDIR", "EACCES"];

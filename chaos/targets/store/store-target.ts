@@ -224,18 +224,18 @@ async function open(
     create,
   );
   // A kernel would write the files of a first start within half a minute, and many servers rely on that.
-  const files: string[] = [];
+  let hasFiles = false;
   for (const name of opened.cluster.names) {
     await opened.processes?.changeFiles(name, { kills: false }, (directory) => {
-      if (existsSync(directory)) files.push(...readdirSync(directory));
+      hasFiles ||= existsSync(directory) && readdirSync(directory).length > 0;
     });
   }
-  known.hasFiles = files.length > 0;
+  known.hasFiles = hasFiles;
   const close = async () => {
     const failure = await cluster?.failureOfFile();
     const aftermath = await opened.close();
     if (failure !== undefined) throw failure;
-    return needsFiles(store) && files.length === 0 ? { ...aftermath, revise: withoutFiles } : aftermath;
+    return needsFiles(store) && !hasFiles ? { ...aftermath, revise: withoutFiles } : aftermath;
   };
   return { ...opened, close };
 }

@@ -97,7 +97,7 @@ function* syncAll(caller: Caller): Waiting {
   const nodes = root.lower === undefined ? [...root.entries.values()] : [root];
   let error = 0;
   for (const node of nodes) {
-    if (node.type === "directory") nodes.push(...node.entries.values());
+    if (node.type === "directory") for (const entry of node.entries.values()) nodes.push(entry);
     if (node.type !== "symlink") error = (yield* caller.change(disk, disk.syncOf(node))) || error;
   }
   return error;

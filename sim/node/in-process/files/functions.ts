@@ -195,10 +195,12 @@ function nameFunctionsOf(
     // The loop also visits the folders that it adds.
     for (const folder of folders) {
       const entries = list(folder === "" ? root : `${root}/${folder}`);
-      const inside = entries.map(([name]) => posix.join(folder, name));
       lists.push(entries);
-      paths.push(...inside);
-      folders.push(...inside.filter((path) => typeAt(`${root}/${path}`) === "directory"));
+      for (const [name] of entries) {
+        const path = posix.join(folder, name);
+        paths.push(path);
+        if (typeAt(`${root}/${path}`) === "directory") folders.push(path);
+      }
     }
     const all = (names: readonly string[]) => names.map((name) => encoded(name, encoding));
     if (!withTypes) return all(paths);
