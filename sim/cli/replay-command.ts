@@ -13,7 +13,6 @@ import { isFailure } from "../../reports/campaign/run-list.ts";
 import { linesOfRun } from "../../reports/explain/run-text.ts";
 import { row, shown } from "../../reports/explain/screen.ts";
 import { exitCodeOfVerdict, jsonOfRun } from "../../reports/explain/verdict.ts";
-import { originalsIn } from "../../reports/files/known-failures.ts";
 import { readPlanFile } from "../../reports/files/plan-file.ts";
 import { summaryOf } from "../../reports/files/run-directory.ts";
 import { moveFailureAside, runNameOf } from "../../reports/files/run-path.ts";
@@ -26,6 +25,7 @@ import { isWithin, replaceTextFile } from "../../reports/host/output.ts";
 import { printResult, writeResults } from "../../reports/host/print.ts";
 import { passes, verdictForCommand } from "../../scenarios/check/expected-violation.ts";
 import { type AnyPlan, isGuestPlan } from "../../scenarios/plan/any-plan.ts";
+import { testedTooLittle } from "../../scenarios/verdict/command-verdict.ts";
 import type { RunResult } from "../../scenarios/verdict/run-result.ts";
 import type { RunMode } from "../scopes/scope.ts";
 import { runKeptPlan } from "../search/further-schedules.ts";
@@ -34,6 +34,7 @@ import {
   noteOnDigest,
   noteOnDrill,
   noteOnShrunk,
+  plansBeforeShrinking,
   readPlan,
   simulatedPlanAt,
   withRecordedCause,
@@ -201,7 +202,7 @@ async function replayWhole(given: string, smallest: AnyPlan, flags: Flags, mode:
   const difference = isComparable ? noteOnDigest(path, result) : undefined;
   const notes = [
     ...row("checked", agreement?.detail),
-    ...[noteOnDrill(path, plan), difference, noteOnShrunk(path, result)].flatMap((note) => row("note", note)),
+    ...[noteOnDrill(path, plan), difference, noteOnShrunk(given, path, result)].flatMap((note) => row("note", note)),
   ];
   // Only the new directory has the plan of a further schedule, which --trace and --debug need.
   const kept = isOwnSchedule ? result : { ...result, repeat: repeatOf(directory, flags, mode) };
@@ -226,18 +227,23 @@ interface Replay {
   readonly progress: Progress;
 }
 
-/** The directory of a known failure also has plans from before shrinking. Returns the first plan that fails, or else the given one. */
+/**
+ * The directory of a known failure also runs its plans from before shrinking. So does a shrunk plan that tests too little,
+ * because shrinking removes the calls that the other checks need. Returns the first plan that fails, or else the first
+ * that holds, or else the given one.
+ */
 async function runWithOriginals(path: string, plan: AnyPlan, replay: Replay) {
-  const ran = await runPlan(path, plan, replay);
-  const goesOn = !isFailure(ran) && !usesInspector(plan, replay.flags) && statSync(path).isDirectory();
-  let { schedules = 1 } = ran;
-  for (const file of goesOn ? originalsIn(path) : []) {
+  let best = { path, plan, ran: await runPlan(path, plan, replay) };
+  const needsMore = testedTooLittle(best.ran) || (!isFailure(best.ran) && statSync(path).isDirectory());
+  let { schedules = 1 } = best.ran;
+  for (const file of needsMore && !usesInspector(plan, replay.flags) ? plansBeforeShrinking(path) : []) {
     const original = await planAt(file, replay.flags);
-    const other = await runPlan(file, original, replay);
-    if (isFailure(other)) return { path: file, plan: original, ran: other };
-    schedules += other.schedules ?? 1;
+    const other = { path: file, plan: original, ran: await runPlan(file, original, replay) };
+    if (isFailure(other.ran)) return other;
+    if (!passes(best.ran) && passes(other.ran)) best = other;
+    schedules += other.ran.schedules ?? 1;
   }
-  return { path, plan, ran: schedules === 1 ? ran : { ...ran, schedules } };
+  return schedules === 1 ? best : { ...best, ran: { ...best.ran, schedules } };
 }
 
 async function runPlan(path: string, plan: AnyPlan, { flags, mode, progress }: Replay): Promise<RunResult<AnyPlan>> {

@@ -5,6 +5,7 @@
 import { existsSync, statSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import { firstNames } from "../../reports/explain/screen.ts";
+import { originalsIn } from "../../reports/files/known-failures.ts";
 import { readPlanFile } from "../../reports/files/plan-file.ts";
 import { UsageError } from "../../reports/host/exit-code.ts";
 import { readJsonFile } from "../../reports/host/text-file.ts";
@@ -114,11 +115,21 @@ export function noteOnDrill(path: string, simulated: AnyPlan): string | undefine
   return `this only simulated the plan of a run on real processes${onCore}; to repeat that run: ${repeatPlan}`;
 }
 
-/** Returns advice if the replay of a shrunk plan has tested too little. Shrinking removes calls that other checks need. */
-export function noteOnShrunk(path: string, run: RunResult<AnyPlan>): string | undefined {
-  const whole = join(dirname(path), "plan.json");
-  if (basename(path) !== "shrunk.json" || !testedTooLittle(run) || !existsSync(whole)) return undefined;
-  return `no check is violated now, but this shrunk plan has too few calls for a verdict; to confirm a fix, replay ${whole}`;
+/** The plan files from which the plan at this path was shrunk, as far as they lie beside it. */
+export function plansBeforeShrinking(path: string): string[] {
+  const { file } = readPlanFile(path);
+  const [name, directory] = [basename(file), dirname(file)];
+  if (name.startsWith("original-")) return [];
+  const whole = join(directory, "plan.json");
+  return [...(name === "shrunk.json" && existsSync(whole) ? [whole] : []), ...originalsIn(directory)];
+}
+
+/** Explains what became of a shrunk plan that tests too little. @param ran the path of the plan that gave the run */
+export function noteOnShrunk(given: string, ran: string, run: RunResult<AnyPlan>): string | undefined {
+  if (ran !== given) return `the shrunk plan shows no failure, so this is the run of ${ran}, from before shrinking`;
+  if (basename(given) !== "shrunk.json" || !testedTooLittle(run) || plansBeforeShrinking(given).length > 0)
+    return undefined;
+  return "no check is violated now, but this shrunk plan has too few calls for a verdict; keep the plan.json of its run beside it";
 }
 
 /** If the run has several findings, puts the one first that the report in or beside this path explains. */

@@ -73,12 +73,22 @@ test("an interrupted shrink command writes its plan, unless an earlier one has f
   expect(await shrunkIn({ "shrunk.json": small })).toEqual([130, small]);
 });
 
-test("the replay of a shrunk plan that tests too little points to the whole plan", async () => {
-  const plan = planFileText({ ...quietPlan([]), checks: ["watch"], requires: ["watch"] });
-  const folder = temporaryFolder({ "plan.json": plan, "shrunk.json": plan });
-  const replay = (name: string) => printedBy(() => run(["replay", join(folder, name), "--out", folder]));
-  expect((await replay("shrunk.json")).stdout).toContain(`to confirm a fix, replay ${join(folder, "plan.json")}`);
-  expect((await replay("plan.json")).stdout).not.toContain("to confirm a fix");
+test("the replay of a shrunk plan that tests too little gets the verdict of the plan from before shrinking", async () => {
+  const whole = planFileText({ ...quietPlan([]), checks: [], requires: [] });
+  const shrunk = planFileText({ ...quietPlan([]), checks: ["watch"], requires: ["watch"] });
+  const replay = (files: { readonly [name: string]: string }, name: string) => {
+    const folder = temporaryFolder(files);
+    return printedBy(() => run(["replay", join(folder, name), "--out", folder]));
+  };
+  const ending = (code: number, words: string) => ({ code, stdout: expect.stringContaining(words) });
+  const known = { "plan.json": shrunk, "original-ab.json": whole };
+  for (const name of ["plan.json", "."])
+    expect(await replay(known, name)).toMatchObject(ending(0, "original-ab.json, from before shrinking"));
+  expect(await replay({ "plan.json": whole, "shrunk.json": shrunk }, "shrunk.json")).toMatchObject(
+    ending(0, "plan.json, from before shrinking"),
+  );
+  expect(await replay({ "plan.json": shrunk, "shrunk.json": shrunk }, "shrunk.json")).toMatchObject({ code: 1 });
+  expect(await replay({ "shrunk.json": shrunk }, "shrunk.json")).toMatchObject(ending(1, "keep the plan.json"));
 });
 
 test("a budget in runs ends the shrinking after so many", async () => {
