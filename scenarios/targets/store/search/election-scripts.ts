@@ -104,6 +104,22 @@ export function lateAnswers(scene: Scene): Step[] {
   ];
 }
 
+/** The other nodes restart just as the victim is cut off. They must take no write while a lease lets it answer reads. */
+export function forgottenLease(scene: Scene): Step[] {
+  const { members, victim, fromMs, untilMs } = scene;
+  const others = members.filter((name) => name !== victim);
+  const write = { keys: 1, calls: 1, sources: [writes(1)] };
+  // A write can hang until its timeout, so each has a client of its own.
+  const timesMs = [1, 2, 3, 4, 5].map((step) => fromMs + Math.floor((step * (untilMs - fromMs)) / 7));
+  return [
+    ...atTarget(scene, victim, { ...write, fromMs: scene.beginMs }),
+    ...away(scene, { by: "isolate", target: victim }, scene),
+    ...others.flatMap((name) => restartAt(scene, name, fromMs + 1)),
+    ...others.flatMap((name) => timesMs.flatMap((ms) => atTarget(scene, name, { ...write, fromMs: ms }))),
+    ...atTarget(scene, victim, { fromMs, untilMs, keys: 1, calls: 12, sources: [gets(1)] }),
+  ];
+}
+
 /**
  * The victim helps one side to commit writes, and then joins the other side, perhaps after a crash. Only the victim has those
  * writes there, so it must have kept them, and it must become the leader.

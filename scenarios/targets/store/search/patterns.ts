@@ -7,7 +7,7 @@ import { at } from "../../../plan/faults/timeline.ts";
 import { between, oneOf, someOf } from "../../../random-values.ts";
 import { isCrash } from "../../../search/generate/outages.ts";
 import { anyMember } from "../../../search/generate/swarm.ts";
-import { lateAnswers, rivals, shortTerms, splitVote, succession } from "./election-scripts.ts";
+import { forgottenLease, lateAnswers, rivals, shortTerms, splitVote, succession } from "./election-scripts.ts";
 import { emptyLogs, migration, unanswered } from "./operation-parts.ts";
 import type { Choice } from "./parts.ts";
 import { stopsProcess } from "./repertoire.ts";
@@ -37,6 +37,7 @@ const hasFailover = ({ members, outages, knowsLeader }: Stage): boolean =>
 const hasSplitVotes = (stage: Stage): boolean =>
   hasFailover(stage) && stage.outages.some(stopsProcess) && stage.allows(at(0).slowLinks("all", { delayMs: 1 }).fault);
 const hasCrashes = ({ outages }: Stage): boolean => outages.includes("kill") || outages.includes("powerLoss");
+const hasLeases = (stage: Stage): boolean => hasElections(stage) && hasCrashes(stage);
 const hasPeers = ({ members, outages }: Stage): boolean => members.length > 1 && outages.length > 0;
 
 /**
@@ -53,6 +54,7 @@ const hasPeers = ({ members, outages }: Stage): boolean => members.length > 1 &&
  * - migration: a removed node still votes, or a sole voter commits nothing.
  * - unanswered: a transfer of the leadership never ends.
  * - secondCrash: a recovery skips a torn record but leaves it in the log, so the next recovery drops all later ones.
+ * - forgottenLease: a node that has restarted no longer honours a lease that it has granted.
  */
 const patterns: readonly Pattern[] = [
   { name: "rivals", percent: 6, units: [2, 2.8], fits: hasRivals, script: rivals },
@@ -66,6 +68,7 @@ const patterns: readonly Pattern[] = [
   { name: "migration", percent: 6, units: [0.3, 1.5], fits: hasOperations, script: migration },
   { name: "unanswered", percent: 5, units: [0.6, 1.2], fits: hasOperations, script: unanswered },
   { name: "secondCrash", percent: 3, units: [0, 0], fits: hasCrashes, script: secondCrash },
+  { name: "forgottenLease", percent: 3, units: [0.8, 1.2], fits: hasLeases, script: forgottenLease },
 ];
 
 /** Returns undefined for a round without a pattern. */

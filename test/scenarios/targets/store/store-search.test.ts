@@ -100,11 +100,14 @@ describe("the plans of a store", () => {
   test.each<[Partial<StoreFacts>, string]>([
     [
       { operations: ["snapshot"] },
-      "catchUp emptyLogs handover lateAnswers migration rivals secondCrash shortTerms splitVote succession unanswered",
+      "catchUp emptyLogs forgottenLease handover lateAnswers migration rivals secondCrash shortTerms splitVote succession unanswered",
     ],
-    [{ has: ["read", "write"] }, "catchUp secondCrash succession"],
+    [{ has: ["read", "write"] }, "catchUp forgottenLease secondCrash succession"],
     [{ except: { partition: "a reason" } }, "catchUp handover secondCrash splitVote"],
-    [{ except: { interrupt: "a reason", slowLinks: "a reason" } }, "catchUp handover secondCrash succession"],
+    [
+      { except: { interrupt: "a reason", slowLinks: "a reason" } },
+      "catchUp forgottenLease handover secondCrash succession",
+    ],
     [{ nodes: 1 }, "secondCrash"],
   ])("with %j have the patterns %j", (changes, names) => {
     const features = new Set(
@@ -408,7 +411,7 @@ test.each([
 ])("with inProcess: %s, %i runs from seed %i have each pattern", (inProcess, runs, firstSeed) => {
   const plans = searched(runs, { inProcess, operations: ["snapshot"] }, guestProfile, firstSeed);
   const patterns = plans.flatMap(({ features = [] }) => features.filter((it) => it.startsWith("pattern/")));
-  expect(new Set(patterns).size).toBe(11);
+  expect(new Set(patterns).size).toBe(12);
 });
 
 test.each([false, true])("with inProcess: %s, one of the first six runs is about broken connections", (inProcess) => {
