@@ -17,16 +17,17 @@ export function idleFaultsOf(history: readonly (HistoryEvent | ShownEvent)[]): R
   const idle = new Set(interruptsBehind(history).values());
   const active = new ActiveFaults();
   // The table names no repair for a member that ends by itself, or for a clock that drifts or is wrong.
-  const impaired = new Set<string>();
+  const [ended, mistimed] = [new Set<string>(), new Set<string>()];
   for (const event of history) {
-    if (event.type === "life" && event.event === "ended") impaired.add(event.member);
+    if (event.type === "life" && event.event === "ended") ended.add(event.member);
     if (event.type === "fault" && event.fault === "interrupt" && event.result === "skipped") idle.add(event);
     if (event.type !== "fault" || event.result !== "done") continue;
     const { fault: name, members = [] } = event;
     const hasRepaired = active.note({ name, members }, event.atMs);
     const isHealing = name === "healAll" || name === "healCore";
-    const restored = isHealing || name === "restart" ? members.filter((member) => impaired.delete(member)) : [];
-    if (name === "clockDrift" || name === "wrongClock") for (const member of members) impaired.add(member);
+    const repaired = isHealing ? [ended, mistimed] : name === "restart" ? [ended] : [];
+    const restored = repaired.flatMap((impaired) => members.filter((member) => impaired.delete(member)));
+    if (name === "clockDrift" || name === "wrongClock") for (const member of members) mistimed.add(member);
     const isIdle =
       name === "restart" || name === "interrupt"
         ? members.length === 0

@@ -24,6 +24,8 @@ export interface Chosen extends Delivery {
 }
 
 const weights = {
+  /** The last message that has brought the values of the wrong answer to its node, before that call. */
+  source: 160,
   /** The last message that a node has received before it broke a rule or made its last step, or before another step. */
   trigger: { decisive: 150, other: 60 },
   /** The first message on its link with a value of a marked call, with their common key, or with a value of another call. */
@@ -94,6 +96,7 @@ export function chosenMessagesOf(failure: Failure, countMax: number): Chosen[] {
       ...valueReasonsOf(deliveries, values),
       ...resumptionReasonsOf(deliveries),
       ...callReasonsOf(deliveries, calls),
+      ...sourceReasonsOf(deliveries, calls, steps),
     ].filter(([it]) => !isUnrelated(it)),
     ...triggerReasonsOf(deliveries, steps),
   ].map(([it, weight]): Reason => [it, msOf(it.sent) >= finalMs ? weight * shares.final : weight]);
@@ -205,6 +208,7 @@ function* resumptionReasonsOf(deliveries: readonly Delivery[]): Iterable<Reason>
 }
 
 interface MarkedCall {
+  readonly id: number;
   readonly node: string;
   readonly fromMs: number;
   readonly toMs: number;
@@ -215,6 +219,7 @@ function markedCallsOf(history: readonly HistoryEvent[], steps: readonly StorySt
   return pairOperations(history)
     .filter(({ call }) => marked.has(call.id))
     .map(({ call, returned }) => ({
+      id: call.id,
       node: returned?.answeredBy ?? call.member,
       fromMs: call.atMs,
       toMs: (returned ?? call).atMs,
@@ -230,6 +235,25 @@ function* callReasonsOf(deliveries: readonly Delivery[], calls: readonly MarkedC
   const last = calls.toSorted((a, b) => a.toMs - b.toMs).at(-1);
   const news = deliveries.findLast((it) => it.to === last?.node && hasArrived(it) && isNews(it));
   if (news !== undefined) yield [news, weights.lastNews];
+}
+
+function* sourceReasonsOf(
+  deliveries: readonly Delivery[],
+  calls: readonly MarkedCall[],
+  steps: readonly StoryStep[],
+): Iterable<Reason> {
+  const last = calls.toSorted((a, b) => a.toMs - b.toMs).at(-1);
+  const words = [...valuesOf(steps.filter(({ call, isEvidence }) => isEvidence && call === last?.id)).keys()];
+  // A single word is only the key.
+  if (last === undefined || words.length < 2) return;
+  const source = deliveries.findLast(
+    (it) =>
+      it.to === last.node &&
+      hasArrived(it) &&
+      msOf(it.event) < last.fromMs &&
+      words.every((word) => it.values.includes(word)),
+  );
+  if (source !== undefined && isNews(source)) yield [source, weights.source];
 }
 
 function* triggerReasonsOf(deliveries: readonly Delivery[], steps: readonly StoryStep[]): Iterable<Reason> {

@@ -4,8 +4,12 @@
 import { driftPpm, signedMs } from "./fault-fields.ts";
 import { percentText, row, target } from "./row.ts";
 
+const hourMs = 3_600_000;
+
+const lengthText = (ms: number): string => (ms < hourMs ? `${ms} ms` : `${(ms / hourMs).toFixed(1)} hours`);
+
 const jumpText = (members: string, byMs: number | undefined): string =>
-  `the clock of ${members} jumps${byMs ? ` ${byMs < 0 ? "back" : "ahead"} by ${Math.abs(byMs)} ms` : ""}`;
+  `the clock of ${members} jumps${byMs ? ` ${byMs < 0 ? "back" : "ahead"} by ${lengthText(Math.abs(byMs))}` : ""}`;
 
 /** For example "runs 62 % slower". */
 export const driftText = (ppm: number): string =>
@@ -26,7 +30,7 @@ export const clockFaults = {
   wrongClock: row({
     meaning: "A node's clock jumps ahead or back, and the healing sets it right.",
     fields: { target, byMs: signedMs },
-    phrase: ({ members, byMs }) => `${jumpText(members, byMs)}, until the healing sets it right`,
+    phrase: ({ members, byMs }) => `${jumpText(members, byMs)}, and will jump to the right time when all faults end`,
     isNeutral: ({ byMs }) => byMs === 0,
     needs: "clockJump",
     traits: { kind: "clockAhead", stores: true, effect: "made", blame: "none", isDelay: false, starts: false },

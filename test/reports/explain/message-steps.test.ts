@@ -90,6 +90,21 @@ test.for<[string, Message[], string[]]>([
   expect(toldOf(messages)).toEqual(told);
 });
 
+test("with room for one message, the steps have the one that brought the wrong value to its node", () => {
+  const operation = { op: "range", key: "k1" } as const;
+  const read: HistoryEvent = { type: "call", id: 3, client: 1, member: "n2", atMs: 900, operation };
+  const steps: StoryStep[] = [
+    ...Array.from({ length: 15 }, (_, atMs): StoryStep => ({ kind: "fault", atMs, text: "n1 is killed" })),
+    { kind: "log", atMs: 701, actor: "n3", text: "n3 logs: granted" },
+    { kind: "call", atMs: 900, call: 3, text: 'call 3 at n2: get "k1" → "k1" = "old"', isEvidence: true },
+  ];
+  const messages: Message[] = [
+    [100, "n1→n2", '{"k1":"old"}', [800]],
+    [700, "n1→n3", "grant 5"],
+  ];
+  expect(toldOf(messages, steps, [read])).toEqual(["800 arrive from n1 at n2: k1:old (sent at 0.100 s)"]);
+});
+
 test("a step merges no messages that were sent at different instants, or by different nodes", () => {
   const messages: Message[] = [
     [200, "n1→n2", copy("new")],

@@ -259,6 +259,18 @@ test("the faults of an earlier release, which has its facts only in words, have 
   ]);
 });
 
+test("the healing is a step if it sets a clock right, also after a restart of that node", () => {
+  const wrong = { fault: "wrongClock", target: "n1", byMs: 13_004_380 } as const;
+  const history = ["wrongClock", "kill", "restart", "healAll"].map((name, at) => fault(at, name, "n1"));
+  const choice = { planned: [{ atMs: 0, fault: wrong }], isShrunk: true, fromMs: 0, toMs: 50, member: undefined };
+  expect(faultSteps(history, choice).map(({ text }) => text)).toEqual([
+    "the clock of n1 jumps ahead by 3.6 hours, and will jump to the right time when all faults end",
+    "n1 is killed",
+    "n1 is started again",
+    "all faults end",
+  ]);
+});
+
 test("a failed final read says since when its node has failed", () => {
   const attempts = [20, 30, 40].flatMap((id) => call(id, "n3", { op: "range", key: "k" }));
   const { texts } = explain([phase(10, "final"), ...attempts], { rule: "final-reads", member: "n3" });
