@@ -155,17 +155,18 @@ const commands: readonly Command[] = [
   },
 ];
 
-/** The README and the index of the manual have the same order. */
+/** The README has the same order. */
 const firstExamples = [
-  ["faultline sim --seeds 100", "run property tests in CI"],
+  ["faultline init --in-process register", "write a property test of your own nodes"],
+  ["faultline init --ci register/kv.ts", "run such tests in CI"],
   ["faultline sim leader-killed --seed 17", "replay a seed"],
   ["faultline drill leader-killed", "drill real processes on this machine"],
   ["faultline init --nodes admin@etcd1 staging.yaml", "describe your own cluster for a drill"],
   ["faultline check history.jsonl --report page.html", "write a linearizability report"],
-  ["faultline init --in-process register", "test your own nodes in TypeScript"],
 ];
 
 const furtherExamples = [
+  ["faultline sim --seeds 100", "test Faultline's own store with 100 seeds"],
   ["faultline sim --search-s 300 --target ./kv.ts", "search for bugs in the server that this file describes"],
   ["faultline drill --search-s 300 --target redis", "search for bugs in an installed server"],
   ["faultline run --checks all -- ./cmd/worker", "test a Go program that uses etcd"],
@@ -184,8 +185,8 @@ function usage(isFull = false): string {
   return [
     "Usage: faultline COMMAND [options]",
     "",
-    "Faultline finds bugs in distributed systems with a deterministic simulator and chaos drills,",
-    "and includes an etcd-compatible store that runs in both.",
+    "Faultline finds bugs in distributed systems with a deterministic simulator and chaos drills.",
+    "It tests your own service, or the etcd-compatible store that comes with it.",
     "",
     "Start here:",
     ...tableLines(firstExamples).map((line) => `  ${line}`),

@@ -223,5 +223,5 @@ export function excusedText(excused: Counts): string {
 /** It begins in lower case, and lacks the command. */
 export const shortText = ({ unit, done, sufficient, shards = 1, uncounted }: Shortfall): string =>
   unit === "runs"
-    ? `a search of ${amountText(done / shards, uncounted ? "counted run" : "run")}${shards > 1 ? ` in each of ${shards} shards` : ""} misses many bugs that ${sufficient} runs find`
+    ? `a search of ${amountText(done / shards, uncounted ? "counted run" : "run")}${shards > 1 ? ` in each of ${shards} shards` : ""} is shorter than the usual ${sufficient}, and misses more bugs`
     : `the search has tried only ${countText(done)} of ${amountText(sufficient, unit === "points" ? "point" : "state")}`;

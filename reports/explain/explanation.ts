@@ -308,7 +308,8 @@ export const withShortLeases = (text: string): string => text.replace(/(?<=lease
 export const linesOfOutputs = (outputs: Explanation["outputs"]): string[] =>
   outputs === undefined ? [] : [`expected ${outputs.expected}`, `received ${outputs.received}`];
 
-export const ownTimesLegend = "The times are the numbers of the history or of its events, because it gives no unit.";
+export const ownTimesLegend =
+  "The history gives no unit of time, so the steps have its own times, or else the numbers of its events.";
 
 /** Steps for a terminal. An arrow marks the wrong call, or else the evidence. The beliefs of the members follow a step if they have changed. */
 export function linesOfSteps(steps: readonly StoryStep[], ownTimes?: readonly number[]): string[] {

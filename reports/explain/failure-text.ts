@@ -134,7 +134,7 @@ const reasonText = (reason: string): string =>
 export const linesOfHarms = (harms: readonly string[], max = 3): readonly Line[] =>
   firstRows(
     "cause",
-    harms.map((harm) => `also ${harm}`),
+    harms.map((harm) => `also violates ${harm}`),
     max,
   );
 

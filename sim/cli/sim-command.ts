@@ -48,7 +48,6 @@ const help: HelpText = {
     "faultline sim leader-killed --seed 17",
     "faultline sim --target ./test --no-keep-going",
     "faultline sim --target ./kv.ts --search-runs 100",
-    "faultline sim --target etcd@3.7.5 --search-s 600",
   ],
   details: {
     "Small scenarios for --exhaustive": [
@@ -123,7 +122,7 @@ export function run(argv: readonly string[]): Promise<number> {
     .addOption(flag("--seed", "every chosen scenario runs with it (default: 1)"))
     .addOption(flag("--seeds", "the seeds take the scenarios in turn; with a folder, each seed repeats the search"))
     .addOption(flag("--jobs", "by default one for each processor core, within a container's limits"))
-    .addOption(flag("--verify", "Faultline's core then also encodes and decodes every message"))
+    .addOption(flag("--verify", "Faultline's core then also encodes and decodes every message").hideHelp())
     .addOption(flag("--without-invariants").hideHelp())
     .optionsGroup("In CI:")
     .addOption(flag("--shard"))
@@ -164,10 +163,8 @@ export function run(argv: readonly string[]): Promise<number> {
     .addOption(
       new Option(
         "--drills <n>",
-        `try each shrunk failure of a store or etcd up to this many times on real processes (default: ${drillsDefault}, or 0 with --known)`,
-      )
-        .argParser(wholeNumber({ min: 0, max: 100 }))
-        .hideHelp(),
+        `also try a failure of a store or etcd up to n times on real processes (default: ${drillsDefault}, or 0 with --known)`,
+      ).argParser(wholeNumber({ min: 0, max: 100 })),
     )
     .addOption(new Option("--points", "list all coverage points, with the number of runs that reached each").hideHelp())
     .addOption(flag("--verbose"))

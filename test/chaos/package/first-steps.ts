@@ -57,7 +57,7 @@ export function describeFirstSteps(settingOf: () => Setting): void {
     test("the uses in the README's first table and the commands below it work", async () => {
       const block = shells.find(({ typed }) => typed.includes("faultline etcd &"))?.commands ?? assert.fail();
       const uses = firstUses.filter((use) => !use.startsWith("init")).map((use) => `npx faultline ${use}`);
-      expect(uses).toHaveLength(4);
+      expect(uses).toHaveLength(3);
       await project.run(...block, "cp reports/out/*/history.jsonl .", ...uses);
     });
 

@@ -164,7 +164,7 @@ describe("further harms to the stored data", () => {
 
   test("are listed with that bug", () => {
     expect(reportOf().map(({ key }) => key)).toEqual([own]);
-    expect(reportOf().flatMap(linesOfCause)).toContain("cause    also durable: lost-write");
+    expect(reportOf().flatMap(linesOfCause)).toContain("cause    also violates durable: lost-write");
   });
 
   test("are new causes if only that bug is excused", () => {

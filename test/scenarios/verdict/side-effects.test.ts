@@ -101,7 +101,7 @@ test("the short reports name the side effect of an entry", () => {
     expect.arrayContaining([
       "cause    signature: crash",
       expect.stringMatching(/^note +seen in 3 runs/),
-      `cause    also ${text}`,
+      `cause    also violates ${text}`,
     ]),
   );
   expect(markdownOf(campaign)).toMatch(/late stall.*<details>/s);
@@ -157,5 +157,5 @@ test("a disagreement keeps an entry, although it follows from a loss in another 
 
 test("the end of a campaign names each signature of an entry whose run explains another entry", () => {
   const runs = [[crash, loss, { ...read, cause: "a further harm", follows: "loss" }]].map(runWith);
-  expect(linesOfEnding(judgeCampaign({ runs }), { notes: [] })).toContain("cause    also a further harm");
+  expect(linesOfEnding(judgeCampaign({ runs }), { notes: [] })).toContain("cause    also violates a further harm");
 });
