@@ -48,7 +48,7 @@ function open(host: string, port: number): Promise<Client> {
     const socket = connect(port, host, () => connected({ socket, call }));
     socket.on("error", (error) => pending.reject(error));
     socket.on("close", () => pending.reject(new Error("closed")));
-    socket.on("data", (bytes) => {
+    socket.setEncoding("utf8").on("data", (bytes) => {
       text += bytes;
       if (!text.endsWith("\n")) return;
       const { out, error }: Answer = JSON.parse(text);

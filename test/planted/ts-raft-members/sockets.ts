@@ -32,7 +32,7 @@ export function listen<Message>(options: Options, node: Handlers<Message>): (to:
     const reply: Reply = (answer) => void socket.write(`${JSON.stringify(answer)}\n`);
     let text = "";
     socket.on("error", () => socket.destroy());
-    socket.on("data", (bytes) => {
+    socket.setEncoding("utf8").on("data", (bytes) => {
       text += bytes;
       if (!text.endsWith("\n")) return;
       const command = JSON.parse(text);

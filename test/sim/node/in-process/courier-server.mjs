@@ -47,6 +47,6 @@ function pass(text, client) {
 if (host === keeper) await keep();
 createServer({ allowHalfOpen: true }, (client) => {
   let text = "";
-  client.on("error", ignore).on("data", (bytes) => (text += bytes));
+  client.on("error", ignore).setEncoding("utf8").on("data", (bytes) => (text += bytes));
   client.on("end", () => (host !== keeper && text.endsWith("]") ? pass(text, client) : client.destroy()));
 }).listen(port, host);

@@ -65,7 +65,7 @@ function answer([key, value]) {
 
 const server = createServer({ allowHalfOpen: true }, (socket) => {
   let text = "";
-  socket.on("error", () => {}).on("data", (bytes) => (text += bytes));
+  socket.on("error", () => {}).setEncoding("utf8").on("data", (bytes) => (text += bytes));
   socket.on("end", () => socket.end(text.endsWith("]") ? JSON.stringify(answer(JSON.parse(text))) : ""));
 });
 if (answers !== "none") server.listen(port, host);

@@ -53,7 +53,7 @@ createServer({ allowHalfOpen: true }, (socket) => {
   let text = "";
   socket.on("error", () => {});
   if (host === first) {
-    socket.on("data", (bytes) => (text += bytes)).on("end", () => socket.end(text.endsWith("]") ? cut(JSON.stringify(answer(JSON.parse(text)))) : ""));
+    socket.setEncoding("utf8").on("data", (bytes) => (text += bytes)).on("end", () => socket.end(text.endsWith("]") ? cut(JSON.stringify(answer(JSON.parse(text)))) : ""));
     return;
   }
   const next = connect({ port, host: first, timeout: 300 }).on("error", () => socket.destroy());

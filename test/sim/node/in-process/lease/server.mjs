@@ -69,7 +69,7 @@ else if (mode !== "silent" && mode !== "unobserved") globalThis.faultline?.obser
 udp.bind(port, host, host === first ? grant : ask);
 createServer({ allowHalfOpen: true }, (socket) => {
   let text = "";
-  socket.on("error", () => {}).on("data", (bytes) => (text += bytes));
+  socket.on("error", () => {}).setEncoding("utf8").on("data", (bytes) => (text += bytes));
   socket.on("end", () => {
     const [key, value] = text.endsWith("]") ? JSON.parse(text) : [];
     if (value !== undefined) values.set(key, value);

@@ -14,7 +14,7 @@ export type Answer = (key: string, value?: string) => unknown;
 /** Each connection has one call. */
 export const calling = (answer: Answer) => (socket: Socket) => {
   let text = "";
-  socket.on("error", () => socket.destroy()).on("data", (bytes) => (text += bytes));
+  socket.on("error", () => socket.destroy()).setEncoding("utf8").on("data", (bytes) => (text += bytes));
   socket.on("end", async () => {
     try {
       const [key, value] = JSON.parse(text);
