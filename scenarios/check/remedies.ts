@@ -37,5 +37,5 @@ export function remedyOfRecovery({ member, endedAtMs }: Violation, history: read
     ...(/\bundone\b/.test(losses) ? ["sync the directory after each creation and rename"] : []),
   ];
   if (remedies.length === 0 || endedAtMs - startedMs > recoveryMsMax) return undefined;
-  return `${member} ends at its start, after a power loss has changed its files; ${remedies.join("; ")}`;
+  return `the node ${member} ends at its start, after a power loss has changed its files; ${remedies.join("; ")}`;
 }

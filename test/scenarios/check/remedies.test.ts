@@ -15,7 +15,7 @@ const answer: HistoryEvent[] = [
   { type: "call", id: 1, client: 1, atMs: 3, member: "n1", operation: { op: "put", key: "k", value: "v" } },
   { type: "return", id: 1, client: 1, atMs: 4, outcome: "ok", revision: 1, raftTerm: 0, answer: { op: "put" } },
 ];
-const cause = "n1 ends at its start, after a power loss has changed its files";
+const cause = "the node n1 ends at its start, after a power loss has changed its files";
 const syncFile = `${cause}; sync each new file before its rename, and accept a torn end of a log`;
 
 test.each([
