@@ -21,6 +21,7 @@ jobs:
           - real-bugs
           - simulator
           - in-process
+          - applications
           - cores
           - go
           - etcd

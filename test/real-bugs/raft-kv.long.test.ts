@@ -109,7 +109,7 @@ describe.skipIf(noGo)(`a search of the example${noGo ? ` (${noGo})` : ""}`, { ti
 
   test.for<[Mistake, RegExp]>([
     // Without syncs, a power loss takes whole commits, or keeps a meta page of bbolt without the pages that it names.
-    ["no-sync", /cause .* (?:lost-item after a power loss|invalid freelist page)/],
+    ["no-sync", /^cause .* lost-item after a power loss|^ +violates members-stay-up: .*invalid freelist page/m],
     ["local-read", /^found +stale read/m],
     ["no-barrier", /^found +stale read/m],
     ["live-snapshot", /^found +(?:a write took effect twice|broken assertion: each entry is applied once)/m],

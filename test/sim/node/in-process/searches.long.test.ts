@@ -72,7 +72,7 @@ test("a correct Raft that changes its voters keeps the promise raft", () => {
     cwd,
     [commandFile, "sim", "--target", target, "--search-runs", "6"],
     0,
-    /raft,.* 6 runs.*^holds +6 runs/ms,
+    /^checked .*\braft\b.*^holds +6 runs/ms,
   );
   expect(new Set(readFileSync(join(cwd, "changes"), "utf8").split("\n")).size).toBeGreaterThan(20);
 });
