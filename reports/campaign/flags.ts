@@ -17,7 +17,7 @@ export const termsHelp = [
   ["store file", "a TypeScript file that says how to start and call your server; faultline init kv.ts writes one"],
   ["plan", "the calls and faults of one run"],
   ["shrinking", "removes the calls and faults that a failure does not need"],
-  ["failure signature", "the text that groups similar failures; --verbose shows it"],
+  ["failure signature", "the text that groups similar failures; --verbose always shows it"],
 ] as const;
 
 /** The meaning of `--file-system`, without its default. */

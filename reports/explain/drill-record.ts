@@ -62,7 +62,7 @@ function faultsText(runs: readonly RecordedDrill[]): string {
   const kinds = [...Map.groupBy(faults, ({ fault }) => fault)].map(
     ([name, { length }]) => `${countText(length)} ${name}`,
   );
-  return faults.length === 0 ? "no fault" : `${amountText(faults.length, "fault")}: ${kinds.join(", ")}`;
+  return faults.length === 0 ? "none" : kinds.join(", ");
 }
 
 /** A later write of its key can hide a lost one, so a number is a lower bound. */

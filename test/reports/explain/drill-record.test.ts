@@ -67,7 +67,7 @@ test("a failed drill of nodes begins with its record, and names the checks that 
   const record = [
     "run      etcd 3.4.23 (nodes:a.yaml): db<1> (m1)",
     "         date: 2026-03-01 14:03:19 UTC",
-    "tried    faults: 1 fault: 1 kill",
+    "tried    faults: 1 kill",
     "impact   lost writes: none of the acknowledged writes",
     "         longest gap: 1.20 s without an acknowledged write",
     "         UTC               at  fault  node        lasted  new leader  no writes  repair to serving  failed calls",

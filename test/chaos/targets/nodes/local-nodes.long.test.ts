@@ -104,7 +104,7 @@ describe("three nodes of stock etcd", () => {
     const { code, stderr, run } = await begin([at(1_000).copyDisk("leader", "old")], { copy, restore: ":" }).ended;
     expect(run.impacts, stderr).toMatchObject([{ fault: "copyDisk" }]);
     expect(run.impacts[0].lasted.ms).toBeGreaterThan(5_000);
-    expect(stderr).toMatch(/tried +faults: 1 fault: 1 copyDisk.*moved the leadership from n. to n. before the copy/s);
+    expect(stderr).toMatch(/tried +faults: 1 copyDisk.*moved the leadership from n. to n. before the copy/s);
     expect({ code, run }, stderr).toMatchObject({ code: 0, run: { cluster: allServe } });
   });
 
