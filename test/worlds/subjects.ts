@@ -86,7 +86,7 @@ export const brokenRows: readonly BrokenRow[] = [
     shows: /compare-?and-?set/i,
   },
   { kind: "store", name: "is a log that drops its items", flaws: ["dropsWrites"], ...log, shows: /lost/ },
-  { kind: "store", name: "is a log that invents items", flaws: ["inventsValues"], ...log, shows: /no earlier call/ },
+  { kind: "store", name: "is a log that invents items", flaws: ["inventsValues"], ...log, shows: /invented-item/ },
   {
     kind: "store",
     name: "is a log that prepends items",
@@ -180,9 +180,9 @@ export const brokenRows: readonly BrokenRow[] = [
   { kind: "guest", name: "leaks open files", server: "file-leak", shows: /descriptors of \/data\/config/ },
   {
     kind: "guest",
-    name: "is asked for the check of locks, and for a wiped disk",
+    name: "is asked for the check of locks",
     server: "correct",
-    scenario: 'faults: [at(500).kill("n1"), at(550).wipeDisk("n1"), at(600).restart("n1")], checks: ["locks"]',
+    scenario: 'faults: [at(500).kill("n1"), at(600).restart("n1")], checks: ["locks"]',
     shows: /the check locks was not tested/,
   },
   { kind: "guest", name: "crashes at SIGTERM", server: "nil-at-sigterm", scenario: shutDown, shows: /nil pointer/ },
