@@ -10,6 +10,7 @@ import { createHash } from "node:crypto";
 import { existsSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { shellWord } from "../../core/text.ts";
+import { withoutBoundMarks } from "../../scenarios/history/logs/identity.ts";
 import { signatureText } from "../../scenarios/history/logs/signature.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import { fitsMasked } from "../../scenarios/secrets/mask.ts";
@@ -81,11 +82,11 @@ export class KnownCauses {
 
   /** The name of the directory that excuses the finding; undefined if its cause is new. */
   nameOf(finding: Finding): string | undefined {
-    const [exact] = recordableCausesOf(finding).flatMap(
-      (cause) =>
-        [...this.#causeByName].find(([, recorded]) => fitsMasked(recorded, cause))?.[0] ??
-        (this.#bare.has(fileNameOf(cause)) ? fileNameOf(cause) : []),
-    );
+    const [exact] = recordableCausesOf(finding).flatMap((cause) => {
+      const bare = fileNameOf(withoutBoundMarks(cause));
+      const [name] = [...this.#causeByName].find(([, recorded]) => fitsMasked(recorded, cause)) ?? [];
+      return name ?? (this.#bare.has(bare) ? bare : []);
+    });
     return exact ?? (finding.isVague ? undefined : this.#anchoredNameOf(finding));
   }
 

@@ -5,7 +5,7 @@
 import { closeSync, openSync, readdirSync, readSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { OutputFile } from "../host/output.ts";
-import { presentMask } from "../host/secrets.ts";
+import { maskableLengthOf, presentMask } from "../host/secrets.ts";
 
 const pieceBytes = 2 ** 20;
 
@@ -31,7 +31,7 @@ function* piecesOf(path: string): Generator<string> {
     for (let position = 0, length = 0; ; position += length) {
       length = readSync(file, bytes, 0, pieceBytes, position);
       if (length === 0) return;
-      if (length === pieceBytes) length = bytes.lastIndexOf("\n") + 1 || length;
+      if (length === pieceBytes) length = maskableLengthOf(bytes, true);
       yield bytes.toString("latin1", 0, length);
     }
   } finally {

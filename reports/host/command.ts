@@ -9,7 +9,7 @@ import { exitCodeOf } from "./exit-code.ts";
 import { asksFullHelp } from "./help.ts";
 import { durationText } from "./html.ts";
 import { printLines } from "./print.ts";
-import { beginSecrets, hideSecretsAmong, targetWithoutSecrets } from "./secrets.ts";
+import { beginSecrets, hideSecretsAmong, maskedValues, targetWithoutSecrets } from "./secrets.ts";
 import { eraseLine } from "./terminal.ts";
 
 /** A command that throws after its help or an error, instead of ending the process. */
@@ -99,7 +99,7 @@ export class Progress {
     this.#printedMs = nowMs;
     this.#shown = true;
     eraseLine(process.stderr);
-    process.stderr.write(text.slice(0, Math.max(20, (process.stderr.columns ?? 80) - 1)));
+    process.stderr.write(maskedValues(text).slice(0, Math.max(20, (process.stderr.columns ?? 80) - 1)));
   }
 
   /** Removes the line. Call it before printing anything else, and at the end. */

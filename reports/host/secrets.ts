@@ -8,7 +8,7 @@ import { existsSync } from "node:fs";
 import { getEnvironmentData, setEnvironmentData } from "node:worker_threads";
 import { shellWord } from "../../core/text.ts";
 import { targetSetting } from "../../scenarios/secrets/command-values.ts";
-import { type Mask, maskOf, maskOfValues, withMask } from "../../scenarios/secrets/mask.ts";
+import { lengthBeforeSecret, type Mask, maskOf, maskOfValues, withMask } from "../../scenarios/secrets/mask.ts";
 import {
   isDistinct,
   isPasswordName,
@@ -85,6 +85,17 @@ export const masked = <Value>(value: Value, names: readonly string[] = []): Valu
 
 /** Hides each secret, also one that is a plain word, and leaves headers alone. */
 export const maskedValues = (text: string): string => presentMasks().values(text);
+
+/**
+ * Returns how many of these bytes of a log the mask can take without dividing a secret.
+ *
+ * @param isFull they fill their buffer. The result is then at least 1, and ends with a whole line if possible
+ */
+export function maskableLengthOf(bytes: Buffer, isFull: boolean): number {
+  const values = knownSecrets().hidden.map(([, value]) => value);
+  const length = (isFull && bytes.lastIndexOf("\n") + 1) || lengthBeforeSecret(bytes.toString("latin1"), values);
+  return length || (isFull ? bytes.length : 0);
+}
 
 /** Removes the secrets from an error that the library throws, and from its causes. A test runner prints them all. */
 export function maskError<Thrown>(error: Thrown): Thrown {

@@ -2,7 +2,7 @@
  * Hides secrets in texts and in results, because reports end up in CI, and the text of a cause in a repository.
  */
 import { textOfBytes, utf8Encode } from "../../core/index.ts";
-import { identityOf } from "../history/logs/identity.ts";
+import { identityOf, withoutBoundMarks, wordsOf } from "../history/logs/identity.ts";
 import { isDistinct, plainLengthMin } from "./secrets.ts";
 
 /** Replaces each secret in a text by ***. */
@@ -14,9 +14,17 @@ function formsOf(secret: string): string[] {
   const inForm = inUrl.replace(/[!'()*]/g, (it) => `%${it.charCodeAt(0).toString(16).toUpperCase()}`);
   const decoded = secret.replace(/%([2-7][\da-f])/gi, (_, code) => String.fromCharCode(Number.parseInt(code, 16)));
   const parts = [decoded, ...secret.split("\n").map((line) => line.trim())].filter(isDistinct);
-  const inSignature = [identityOf(secret)].filter((it) => isDistinct(it) && it.length >= plainLengthMin);
+  // A single word of a password can be an ordinary name.
+  const words = [wordsOf(secret)].filter((it) => it.includes(" "));
+  const inSignature = [identityOf(secret), ...words].filter((it) => isDistinct(it) && it.length >= plainLengthMin);
   const encoded = [JSON.stringify(secret).slice(1, -1), inUrl, inForm, inForm.replaceAll("%20", "+")];
   return [secret, ...encoded, textOfBytes(utf8Encode(secret)), ...parts, ...inSignature];
+}
+
+/** A signature has N for a UUID and for each word with a digit, so it can have other letters of a secret that was cut. */
+function cutFormsOf(secret: string): string[] {
+  const ends = [...secret.matchAll(/\b[a-z_]*\d/gi)].map(({ 0: start, index }) => index + start.length);
+  return [...ends, secret.length].flatMap((end) => [end - 1, end]).map((end) => identityOf(secret.slice(0, end)));
 }
 
 const headerName = /authorization|cookie/i;
@@ -37,8 +45,11 @@ const headers = [
 
 type Place = readonly [from: number, to: number];
 
-/** Each excerpt of a report has this mark where it is cut. */
-const cutMark = / ?(?:…|\.{3}) ?/g;
+/**
+ * Code that cuts a text before the mask must put one of these marks at the cut, with `cutText` or `boundedLine`. Node's
+ * `inspect` closes its quotation before the dots.
+ */
+const cutMark = / ?(?:[…⋯]|['"`]?\.{3}) ?/g;
 const cutPieceMin = 6;
 /** A shorter piece would occur in hashes by chance. */
 const generatedPieceMin = 8;
@@ -47,20 +58,22 @@ const isGenerated = (word: string): boolean => word.length >= 16 && (word.match(
 const longWord = new RegExp(`[A-Za-z\\d]{${generatedPieceMin},}`, "g");
 
 /**
- * Hides only these values, and their pieces: each one that touches a cut, and anywhere one that looks generated. Other
- * pieces stay, because a secret such as "postgres-test-1" has words that messages and paths need.
+ * Hides only these values, and each of their pieces that touches a cut. A program can also print a piece without a mark,
+ * such as the rest of a torn write. That is hidden only if it looks generated, because a secret such as "postgres-test-1"
+ * has words that messages and paths need.
  */
 export function maskOfValues(secrets: readonly string[]): Mask {
   if (secrets.length === 0) return (text) => text;
   const forms = [...new Set(secrets.flatMap(formsOf))].sort((a, b) => b.length - a.length);
   const whole = new RegExp(forms.map((form) => RegExp.escape(form)).join("|"), "g");
+  const atCuts = [...new Set([...forms, ...secrets.flatMap(cutFormsOf)])];
   const generated = new Set(
     forms
       .flatMap((form) => form.match(longWord)?.filter(isGenerated) ?? [])
       .flatMap((word) => [...wordPiecesOf(word)].flatMap(([piece]) => (/\d\D+\d|\D\d+\D/.test(piece) ? piece : []))),
   );
   return (text) => {
-    const places = [...piecesAtCuts(text, forms)];
+    const places = [...piecesAtCuts(text, atCuts)];
     for (let found = whole.exec(text); found; found = whole.exec(text)) places.push([found.index, whole.lastIndex]);
     if (generated.size > 0)
       for (const [piece, at] of wordPiecesOf(text)) if (generated.has(piece)) places.push([at, at + piece.length]);
@@ -77,7 +90,7 @@ function* wordPiecesOf(text: string): Iterable<readonly [piece: string, at: numb
 }
 
 function* piecesAtCuts(text: string, forms: readonly string[]): Iterable<Place> {
-  if (!text.includes("…") && !text.includes("...")) return;
+  if (!text.includes("…") && !text.includes("⋯") && !text.includes("...")) return;
   const isPiece = (from: number, to: number): boolean =>
     from >= 0 && to <= text.length && forms.some((form) => form.includes(text.slice(from, to)));
   for (const { 0: mark, index } of text.matchAll(cutMark)) {
@@ -114,13 +127,23 @@ export function maskOf(secrets: readonly string[] = []): Mask {
     ofValues(headerName.test(text) ? headers.reduce((it, header) => it.replace(header, "$1***"), text) : text);
 }
 
-/** Whether a recorded text is the masked one. An earlier release can have recorded it without the mask. */
-export const fitsMasked = (recorded: string, masked: string): boolean =>
-  recorded === masked ||
-  (masked.includes("***") &&
-    new RegExp(`^${RegExp.escape(masked).replaceAll(String.raw`\*\*\*`, String.raw`(?:[A-Za-z]+ )?\S+`)}$`).test(
-      recorded,
-    ));
+/** Returns how much of a stream can be masked now. The rest must wait for the next part, because a secret may go on there. */
+export function lengthBeforeSecret(text: string, secrets: readonly string[]): number {
+  const forms = secrets.flatMap(formsOf);
+  const longest = Math.max(0, ...forms.map(({ length }) => length));
+  let end = text.length;
+  for (let at = end - 1; at >= 0 && at > end - longest; at--)
+    if (forms.some((form) => at + form.length > end && form.startsWith(text.slice(at, at + form.length)))) end = at;
+  return end;
+}
+
+/** Whether a recorded text is the masked one. An earlier release can have recorded it without the mask and the marks. */
+export function fitsMasked(recorded: string, masked: string): boolean {
+  const [earlier, present] = [withoutBoundMarks(recorded), withoutBoundMarks(masked)];
+  if (earlier === present || !present.includes("***")) return earlier === present;
+  const pattern = RegExp.escape(present).replaceAll(String.raw`\*\*\*`, String.raw`(?:[A-Za-z]+ )?\S+`);
+  return new RegExp(`^${pattern}$`).test(earlier);
+}
 
 /** Faultline reads these fields again, for example to replay a run. No program's words enter them. */
 const exactFields = new Set([

@@ -69,10 +69,11 @@ function effectText(effect: Effect | undefined, from: number): string {
   if (effect === undefined) return "its end";
   const { text, bytes } = effect;
   if (bytes.length === 0) return text;
-  return `${text}${from === 0 ? "" : `, from byte ${from}:`} ${bytesText(bytes.subarray(from), shownBytes.max)}`;
+  return `${text}${from === 0 ? "" : `, from byte ${from}:`} ${bytesText(bytes, from)}`;
 }
 
-/** Quotes the first bytes. */
-function bytesText(bytes: Uint8Array, countMax: number): string {
-  return quoteBytes(Buffer.from(bytes.subarray(0, countMax + 1)).toString("latin1"), countMax, bytes.length);
+/** Quotes the first bytes from that position on. */
+function bytesText(bytes: Buffer, from: number): string {
+  const start = bytes.toString("latin1", from, from + shownBytes.max + 1);
+  return quoteBytes(start, shownBytes.max, bytes.length - from).replace('"', from > 0 ? '"…' : '"');
 }

@@ -63,5 +63,7 @@ export function splitFrame(line: string): { readonly other: string; readonly fra
   const position = line.indexOf(frameMark);
   if (position < 0) return { other: line };
   const [id, kind = "", ...words] = line.slice(position + 1).split(" ");
-  return { other: line.slice(0, position), frame: { id: Number(id), kind, text: words.join(" ") } };
+  const sent = words.join(" ");
+  const text = Buffer.byteLength(sent) < lineBytesMax ? sent : `${sent}…`;
+  return { other: line.slice(0, position), frame: { id: Number(id), kind, text } };
 }

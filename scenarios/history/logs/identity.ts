@@ -13,17 +13,29 @@ export const printable = (text: string): string =>
     return escapes[character] ?? (code > 0xff ? `\\u${code.toString(16)}` : `\\x${code.toString(16).padStart(2, "0")}`);
   });
 
+/**
+ * Marks the cut of a text from which a signature can be made, so that the mask recognizes a piece of a secret there.
+ * Unlike "…", it does not count in a signature, because stored signatures lack it.
+ */
+export const boundMark = "⋯";
+
+/** The beginning of a long line, with {@link boundMark} at the cut. */
+export const boundedLine = (line: string, lengthMax: number): string =>
+  line.length > lengthMax ? line.slice(0, lengthMax).trimEnd() + boundMark : line;
+
+export const withoutBoundMarks = (text: string): string => text.replaceAll(boundMark, "");
+
 const lengthMax = 200;
+const [head, tail] = [/^⋯?(?:[^⋯]⋯*){120}/, /(?:[^⋯]⋯*){60}$/];
 
 /** Returns the text in printable form. A long one loses its middle, and a checksum keeps it apart from similar ones. */
 export function exactIdentityOf(text: string): string {
-  if (text.length <= lengthMax) return printable(text);
-  const checksum = crc32c(utf8Encode(text)).toString(16);
+  const plain = withoutBoundMarks(text);
+  if (plain.length <= lengthMax) return printable(text);
+  const checksum = crc32c(utf8Encode(plain)).toString(16);
+  const [start = "", end = ""] = [head.exec(text)?.[0], tail.exec(text.slice(-lengthMax))?.[0]];
   // A cut can split a surrogate pair.
-  return printable(`${text.slice(0, lengthMax * 0.6)} …${checksum}… ${text.slice(-lengthMax * 0.3)}`).replace(
-    /\p{Cs}/gu,
-    "",
-  );
+  return printable(`${start} …${checksum}… ${end}`).replace(/\p{Cs}/gu, "");
 }
 
 /** As {@link exactIdentityOf}, without the times, paths, lines, addresses and numbers in which two runs differ. */
@@ -31,13 +43,14 @@ export const identityOf = (message: string): string =>
   exactIdentityOf(
     message
       .replace(sourceLine, "")
-      .replace(/[^\s"'`=(),;[\]{}<>]+/g, withoutPath)
+      .replace(/[^\s"'`=(),;[\]{}<>⋯]+/g, withoutPath)
       .replace(/\b[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}\b|\b[A-Z][a-z]{2} (?:[A-Z][a-z]{2} +\d| ?\d\d? \d\d:)/g, "0")
       .replace(/\w+/g, (word, at: number, text: string) =>
         isValue(word, text.slice(Math.max(0, at - 12), at)) ? "N" : word,
       )
       .replace(/(?:\[::N?\]:|(?<!\w)-)?\bN(?:[nµm]?s)?(?:(?:[-+.,:/]|,? )N(?:[nµm]?s)?)*\b/g, "N")
       .replace(/\s+/g, " ")
+      .replaceAll(" ⋯", boundMark)
       .trim(),
   );
 
@@ -59,7 +72,7 @@ const beforeConstant = /\b(?:errno|error|code|status|signal|invariant|assert|ass
 const isValue = (word: string, before: string): boolean =>
   /\d/.test(word) && !nameWithDigits.test(word) && !(/^\d{1,4}$/.test(word) && beforeConstant.test(before));
 
-const wordsMax = 6;
+export const wordsMax = 6;
 
 /** The first plain words of a line, which stand for its place in the code. Times, ids and addresses have other characters. */
 export const wordsOf = (line: string): string =>

@@ -3,6 +3,7 @@
  * log and slog, zap, logrus, zerolog, klog and hclog, and the usual loggers of C, Rust, Java and Python.
  */
 import { isRecord } from "../../shape.ts";
+import { boundedLine } from "./identity.ts";
 
 export type Level = "routine" | "warning" | "error" | "fatal";
 
@@ -35,7 +36,8 @@ const lineLengthMax = 16_384;
 const colours = /\x1b\[[\d;]*m/g;
 
 /** The line as a user sees it in a terminal. */
-export const plainLineOf = (written: string): string => written.slice(0, lineLengthMax).replace(colours, "").trimEnd();
+export const plainLineOf = (written: string): string =>
+  boundedLine(written, lineLengthMax).replace(colours, "").trimEnd();
 
 /** A line in no known form is its own message. */
 export function logLineOf(written: string): LogLine {

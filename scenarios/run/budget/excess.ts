@@ -2,7 +2,7 @@
  * Describes a node that has exceeded a budget. The signature has no count and no name of a node, so all runs share it.
  */
 
-import { firstWords } from "../../../core/text.ts";
+import { cutText } from "../../../core/text.ts";
 import { remediesOf } from "../../check/remedies.ts";
 import {
   type CheckResult,
@@ -12,7 +12,7 @@ import {
   unknownResult,
   type Violation,
 } from "../../check/verdict.ts";
-import { identityOf, printable, wordsOf } from "../../history/logs/identity.ts";
+import { boundMark, identityOf, printable, wordsMax, wordsOf } from "../../history/logs/identity.ts";
 import type { BudgetName } from "../../plan/budget-limits.ts";
 
 /** This check is outside the table of checks, because `except` must not switch it off. */
@@ -78,6 +78,7 @@ export function excessOf(member: string, name: BudgetName, limit: number, { text
 }
 
 const shown = { calls: 5, characters: 160 };
+const readLengthMax = 1_000;
 
 /** Returns the groups of items with the same key, the largest one first. */
 function groupsOf(items: readonly string[], keyOf = (item: string): string => item) {
@@ -101,10 +102,12 @@ function typicalOf(items: readonly string[], keyOf?: (item: string) => string) {
 
 /** @param lines the last ones of the node, or none if its output has no line ends */
 export function repeatedLine(lines: readonly string[]): Culprit {
-  const typical = typicalOf(lines, (line) => wordsOf(line.slice(0, 1_000)));
+  const typical = typicalOf(lines, (line) => wordsOf(line.slice(0, readLengthMax)));
   if (typical === undefined) return { text: "it prints a line without an end", identity: "a line without an end" };
-  const text = `it repeats the line "${printable(firstWords(typical.example, shown.characters))}"`;
-  return { text, identity: typical.key };
+  const { key, example } = typical;
+  const text = `it repeats the line "${printable(cutText(example, shown.characters))}"`;
+  const mayBeCut = key.split(" ").length === wordsMax || example.length > readLengthMax;
+  return { text, identity: mayBeCut ? key + boundMark : key };
 }
 
 /** @param calls the names of the node's last calls */

@@ -2,6 +2,7 @@
  * The check `members-stay-up`. Each end of a process is a violation, or has one of the excuses in ../process-exit.ts.
  */
 
+import { cutText } from "../../../core/text.ts";
 import type { Violation } from "../../check/verdict.ts";
 import { identityOf } from "../../history/logs/identity.ts";
 import type { Untested } from "../../verdict/untested.ts";
@@ -146,7 +147,7 @@ export class CrashedProcesses {
     if (isSuccess(end.status) && !this.#isAllowed(end)) return;
     const logged = reasonsOfEnd(end, end.log)[0]?.message;
     const error = { source: node, message: logged ?? statusText(end.status) };
-    const by = logged === undefined ? "allowed exit" : `allowed exit "${identityOf(logged).slice(0, 80)}"`;
+    const by = logged === undefined ? "allowed exit" : `allowed exit "${cutText(identityOf(logged), 80)}"`;
     this.#ledger.admits({ type: "excused", by }, error);
     // A folder has its own limit for the ends of a service.
     if (end.isChild || end.wasAsked || isSuccess(end.status) || !this.#isAllowed(end)) return;

@@ -1,6 +1,7 @@
 /*
  * Reads the JSON lines with which the SDKs of Antithesis report assertions, in any language.
  */
+import { cutText } from "../../../core/text.ts";
 import { jsonFieldsOf } from "../../history/logs/lines.ts";
 import type { Assertion } from "../assertions.ts";
 
@@ -39,7 +40,7 @@ function assertionOf(fields: Fields): Assertion | undefined {
     condition: hit === false ? null : holds,
     file: typeof file === "string" ? file : "unknown",
     line: typeof line === "number" ? line : 0,
-    details: hasDetails ? JSON.stringify(details).slice(0, detailsLengthMax) : "",
+    details: hasDetails ? cutText(JSON.stringify(details), detailsLengthMax) : "",
   };
 }
 

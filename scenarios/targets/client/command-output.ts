@@ -9,6 +9,7 @@ import { counted, cutText } from "../../../core/text.ts";
 import { withoutValues } from "../../check/verdict.ts";
 import type { HistoryEvent, ProgramEvent } from "../../history/history.ts";
 import { goroutinesIn } from "../../history/logs/go-stacks.ts";
+import { identityOf } from "../../history/logs/identity.ts";
 import type { TestResult } from "../../verdict/run-result.ts";
 import { markerKeys } from "./calls/markers.ts";
 import { type GoFailure, GoOutput } from "./go/go-output.ts";
@@ -164,13 +165,10 @@ const testsText = ({ tests: [first, ...others] }: GoFailure): string =>
   `${first}${others.length === 0 ? "" : ` and ${others.length === 1 ? others[0] : `${others.length} more tests`}`}`;
 
 /** Tells the failures of one test apart. Other seeds give the same failure other numbers. */
-const signatureOf = ({ message }: GoFailure): string =>
-  message &&
-  `: ${withoutValues(
-    message
-      .replace(/^\S+\.go:\d+: /, "")
-      .replace(/\d[\d.]*(?:µs)?/g, "0")
-      .replace(/(?<!\w)-0/g, "0"),
-  ).slice(0, signatureLengthMax)}`;
+function signatureOf({ message }: GoFailure): string {
+  // The mask knows the form that `identityOf` gives a secret. That function would keep the last part of a key.
+  const words = identityOf(message.replace(/^\S+\.go:\d+: /, "").replace(/\S*\/\S+/g, "PATH"));
+  return message && `: ${cutText(withoutValues(words), signatureLengthMax)}`;
+}
 
 const messageOf = ({ message }: GoFailure): string => message && `: ${cutText(message, messageLengthMax)}`;

@@ -104,15 +104,10 @@ function run(tool: string, words: readonly string[], secondsMax: number, signal:
       // A folder of PATH that the user may not enter gives EACCES.
       else if (error.code === "ENOENT" || error.code === "EACCES") reject(new NotInstalled());
       else if (error.killed) reject(new BadImage(`it has not answered within ${secondsMax} seconds`));
-      else
-        reject(
-          new BadImage(
-            lastWords(
-              (stderr.trim() || error.message.trim()).replace(/.*\n(?=Error)/s, "").replaceAll(/\s+/g, " "),
-              300,
-            ),
-          ),
-        );
+      else {
+        const text = (stderr.trim() || error.message.trim()).replace(/.*\n(?=Error)/s, "").replaceAll(/\s+/g, " ");
+        reject(new BadImage(text.length > 300 ? `…${lastWords(text, 300)}` : text));
+      }
     }).stdin?.end();
   });
 }

@@ -72,5 +72,5 @@ test("the difference of two long writes shows their file and their first differe
     add(1, "write n1 /data/log");
     add(1, "at 0", Buffer.from(`${"x".repeat(1_000)}${position}`));
   }
-  expect(repetition.check().detail).toMatch(/n1 \/data\/log\n.*from byte 960: "x{40}0"\n.*from byte 960: "x{40}1"$/);
+  expect(repetition.check().detail).toMatch(/n1 \/data\/log\n.*from byte 960: "…x{40}0"\n.*from byte 960: "…x{40}1"$/);
 });

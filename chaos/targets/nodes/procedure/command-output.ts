@@ -8,6 +8,7 @@ import { closeSync, mkdtempSync, openSync, readSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
+import { maskableLengthOf } from "../../../../reports/host/secrets.ts";
 
 export interface CommandOutput {
   /** The file descriptor for the command. */
@@ -37,7 +38,7 @@ export function openOutput(logFile: string): CommandOutput {
       closeSync(writer);
       await Promise.race([drained, pause(drainMs, undefined, { ref: false })]);
       clearInterval(timer);
-      copy();
+      copy({ isLast: true });
       closeSync(log);
     },
   };
@@ -60,15 +61,15 @@ function openPipe(): { readonly reader: number; readonly writer: number } {
 }
 
 /** Returns a function that prints the new part of the log. */
-function copierOf(log: number): () => void {
+function copierOf(log: number) {
   let position = 0;
-  return () => {
+  return ({ isLast = false } = {}): void => {
     for (let hasMore = true; hasMore;) {
       const bytes = Buffer.allocUnsafe(copyBytes);
       const read = readSync(log, bytes, 0, copyBytes, position);
       hasMore = read === copyBytes;
       // The mask of the terminal would miss a secret that is cut in two.
-      const length = (hasMore && bytes.lastIndexOf("\n") + 1) || read;
+      const length = isLast && !hasMore ? read : maskableLengthOf(bytes.subarray(0, read), hasMore);
       if (length > 0) process.stderr.write(bytes.subarray(0, length));
       position += length;
     }

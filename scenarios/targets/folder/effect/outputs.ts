@@ -2,6 +2,7 @@
  * Brings the messages and the log lines of a run into one form, in which two runs can be compared.
  */
 
+import { cutText } from "../../../../core/text.ts";
 import type { HistoryEvent } from "../../../history/history.ts";
 import { hasFields, logLineOf } from "../../../history/logs/lines.ts";
 import { withoutStacks } from "../../../history/logs/stack-lines.ts";
@@ -72,7 +73,7 @@ export const isAmong = (atMs: number, timesMs: readonly number[]): boolean =>
 
 function partsOf({ isLog, text, label = text, checksum }: TraceEvent, request: Output | undefined) {
   // The fields of a structured line say which order or key it is about.
-  const words = isLog ? ((!hasFields(text) && logLineOf(text).message) || text).slice(0, lineLengthMax) : label;
+  const words = isLog ? cutText((!hasFields(text) && logLineOf(text).message) || text, lineLengthMax) : label;
   const plain = words.replace(incidental, "");
   const start = firstWords.exec(plain)?.[0] ?? "";
   const values = [...(request?.values ?? []), `${checksum} ${plain.slice(start.length)}`];

@@ -2,6 +2,7 @@
  * Runs one command within its limits.
  */
 
+import { boundMark } from "../../../history/logs/identity.ts";
 import { plainLineOf } from "../../../history/logs/lines.ts";
 import { type ExitStatus, isSuccess } from "../../../run/exit.ts";
 import { sleep, type Work, waitFor } from "../../../run/work.ts";
@@ -71,8 +72,7 @@ export function* runCommand(
   const isSpared = ending.type === "passed" || (ending.type === "failed" && sparesBackground);
   if (!isSpared) command?.kill();
   const linesOf = (text: string): string[] =>
-    text
-      .slice(-keptCharacters)
+    (text.length > keptCharacters ? text.slice(-keptCharacters).replace(/^ *(?=\S)/, boundMark) : text)
       .split(/\r?\n/)
       .map(plainLineOf)
       .map((line) => world.mask?.(line) ?? line);

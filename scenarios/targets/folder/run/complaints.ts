@@ -4,7 +4,7 @@
  */
 
 import { entriesIn, type LogEntry } from "../../../history/logs/entries.ts";
-import { exactIdentityOf, identityOf } from "../../../history/logs/identity.ts";
+import { boundedLine, exactIdentityOf, identityOf } from "../../../history/logs/identity.ts";
 import { logLineOf } from "../../../history/logs/lines.ts";
 import { withoutStacks } from "../../../history/logs/stack-lines.ts";
 
@@ -255,9 +255,9 @@ function placeOf({ lines, message, exception }: LogEntry): string {
 }
 
 const ofLastLine: Reader = (lines) => {
-  const message = withoutStacks(lines)
-    .findLast((line) => /\S/.test(line) && !/^(?:exit status \d+|FAIL|Aborted.*)$/.test(line))
-    ?.trim()
-    .slice(0, 1_000);
+  const last = withoutStacks(lines).findLast(
+    (line) => /\S/.test(line) && !/^(?:exit status \d+|FAIL|Aborted.*)$/.test(line),
+  );
+  const message = last && boundedLine(last.trim(), 1_000);
   return message === undefined ? [] : [{ message, identity: wordsOf(logLineOf(message).message || message) }];
 };

@@ -2,6 +2,7 @@
  * The options of the HTTP interfaces of Faultline's member: methods, query fields and headers. Each row of these tables is
  * a request with its right answer on a healthy cluster. The fields of the gateway's messages follow from their schema.
  */
+import { cutText } from "../../../../../core/text.ts";
 import { base64Encode } from "../../../../../core/wire/any-message.ts";
 import { Cluster, Maintenance } from "../../../../../core/wire/gen/etcdserverpb/rpc_pb.ts";
 import type { Work } from "../../../../run/work.ts";
@@ -123,7 +124,7 @@ function* expectAnswers(member: MemberApi, rows: readonly Row[]): Work {
     const what = `${request} at ${member.name}`;
     // An election can cause such an answer, so the story gets another attempt.
     if (answer.status >= 500) throw new CallFailed(what, answer.text);
-    const got = `${answer.status} ${JSON.stringify(answer.text.slice(0, 200))}`;
+    const got = `${answer.status} ${JSON.stringify(cutText(answer.text, 200))}`;
     throw new Mismatch("http-differs", `the answer to ${what}: got ${got}, expected ${status} with ${text}`, request);
   }
 }
