@@ -133,7 +133,8 @@ describe("a fault that a store cannot have", () => {
     // The test of the clock runs `version`, which fails once a node has started.
     const more = `write: ((count) => (map, key, value) => (++count > 20 && count % 2 === 0) || map.set(key, value))(0),
       start: () => ["sh", "-c", \`touch \${__dirname}/ran; exec sleep 999\`],
-      version: ["sh", "-c", \`test ! -e \${__dirname}/ran\`],`;
+      version: ["sh", "-c", \`test ! -e \${__dirname}/ran\`],
+      except: { utf8: "the baseline run would wait minutes for a lost value" },`;
     const files = { "s.ts": storeFile(more), ...scenarioWith('at(1).clockJump("n1", 5000)') };
     const { code, stdout, stderr } = await drill("--from faults.ts --target s.ts", files);
     skip(stderr.includes("libfaketime is not installed"), "libfaketime is not installed");
