@@ -34,6 +34,7 @@ jobs:
           - clients
           - commands
           - store-commands
+          - broken-stores
           - worlds
           - checks
           - drills

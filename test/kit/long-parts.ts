@@ -27,6 +27,7 @@ const patterns = {
   clients: "sim/targets/folder/(clients|suite|suite-check)",
   commands: "worlds/commands",
   "store-commands": "worlds/store-commands",
+  "broken-stores": "worlds/broken-stores",
   worlds: "worlds/(worlds|flags/.*)",
   checks: "(scenarios/run/budget|worlds/checks)/.*",
   drills: "chaos/drill/.*|chaos/cli/(drill|search)-command",

@@ -1,6 +1,7 @@
 /*
  * Tests all rows of subjects.ts except the stores with the real commands.
  */
-import { testInEachWay } from "./each-way.ts";
+import { testBrokenRows, testCorrectRows } from "./each-way.ts";
 
-testInEachWay(({ kind }) => kind !== "store");
+testBrokenRows(({ kind }) => kind !== "store");
+testCorrectRows(({ kind }) => kind !== "store");

@@ -64,7 +64,7 @@ async function inEachWay(subject: Subject): Promise<{ ended: { [way: string]: En
 }
 
 /** Defines a test for each chosen row. */
-export function testInEachWay(isChosen: (subject: Subject) => boolean): void {
+export function testBrokenRows(isChosen: (subject: Subject) => boolean): void {
   describe("a broken subject never holds", { timeout: buildMsMax }, () => {
     test.each(brokenRows.filter(isChosen))("$kind that $name", async (row) => {
       const { ended, interrupted } = await inEachWay(row);
@@ -75,7 +75,10 @@ export function testInEachWay(isChosen: (subject: Subject) => boolean): void {
       for (const [way, { output }] of Object.entries(ended)) expect.soft(output, way).toMatch(row.shows);
     });
   });
+}
 
+/** Defines a test for each chosen row. */
+export function testCorrectRows(isChosen: (subject: Subject) => boolean): void {
   describe("a correct subject holds, unless the command is interrupted", () => {
     test.each(correctRows.filter(isChosen))("$kind that $name", async (row) => {
       const { ended, interrupted } = await inEachWay(row);

@@ -1,6 +1,6 @@
 /*
- * Tests the stores of subjects.ts with the real commands.
+ * Tests the correct stores of subjects.ts with the real commands.
  */
-import { testInEachWay } from "./each-way.ts";
+import { testCorrectRows } from "./each-way.ts";
 
-testInEachWay(({ kind }) => kind === "store");
+testCorrectRows(({ kind }) => kind === "store");
