@@ -37,6 +37,19 @@ function commandOf({ file, kind }: Example): readonly string[] {
   return ["node", join("built", file.replace(/ts$/, "js"))];
 }
 
+/** The reader's own class, which the example of a core imports. That example must only compile and load. */
+const ownRaft = `import type { CoreHost } from "faultline";
+export type Command = { type: "get"; key: string } | { type: "put"; key: string; value: string };
+export type Entry = { term: number; command: Command };
+export type Message = { entries: Entry[] };
+export declare class Typed {
+  constructor(host: CoreHost<Message>, log: unknown);
+  role: "leader" | "follower";
+  receive(message: Message, from: number): void;
+  propose(command: Command, caller: unknown): Promise<string | undefined>;
+}
+export const Raft = class {} as unknown as typeof Typed;`;
+
 beforeAll(() => run(root, ["npm", "pack", "--ignore-scripts", "--pack-destination", folder]));
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
@@ -64,6 +77,7 @@ describe.each([
     mkdirSync(project);
     writeFileSync(join(project, "package.json"), '{ "private": true, "type": "module" }');
     for (const { file, code } of examples) writeFileSync(join(project, file), code);
+    writeFileSync(join(project, "raft.ts"), ownRaft);
     await install(spec);
   }, installMs);
 
@@ -89,6 +103,7 @@ describe.each([
         target: "es2025",
         types: ["node"],
         skipLibCheck: true,
+        rewriteRelativeImportExtensions: true,
         outDir: "built",
       };
       writeFileSync(join(project, "tsconfig.json"), JSON.stringify({ compilerOptions }));
