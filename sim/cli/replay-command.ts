@@ -228,9 +228,9 @@ interface Replay {
 }
 
 /**
- * The directory of a known failure also runs its plans from before shrinking. So does a shrunk plan that tests too little,
- * because shrinking removes the calls that the other checks need. Returns the first plan that fails, or else the first
- * that holds, or else the given one.
+ * Runs the plan. For the directory of a known failure, it then also runs the plans from before shrinking. It does the same
+ * if a shrunk plan tests too little, because shrinking removes the calls that the other checks need. Returns the first plan
+ * that fails, or else the first that holds, or else the given one.
  */
 async function runWithOriginals(path: string, plan: AnyPlan, replay: Replay) {
   let best = { path, plan, ran: await runPlan(path, plan, replay) };

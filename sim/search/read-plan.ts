@@ -115,7 +115,7 @@ export function noteOnDrill(path: string, simulated: AnyPlan): string | undefine
   return `this only simulated the plan of a run on real processes${onCore}; to repeat that run: ${repeatPlan}`;
 }
 
-/** The plan files from which the plan at this path was shrunk, as far as they lie beside it. */
+/** Returns the files in the same directory that have this plan as it was before shrinking. */
 export function plansBeforeShrinking(path: string): string[] {
   const { file } = readPlanFile(path);
   const [name, directory] = [basename(file), dirname(file)];
@@ -124,7 +124,7 @@ export function plansBeforeShrinking(path: string): string[] {
   return [...(name === "shrunk.json" && existsSync(whole) ? [whole] : []), ...originalsIn(directory)];
 }
 
-/** Explains what became of a shrunk plan that tests too little. @param ran the path of the plan that gave the run */
+/** Says that another plan gave the verdict, or why a shrunk plan gives none. @param ran the path of the plan that gave the run */
 export function noteOnShrunk(given: string, ran: string, run: RunResult<AnyPlan>): string | undefined {
   if (ran !== given) return `the shrunk plan shows no failure, so this is the run of ${ran}, from before shrinking`;
   if (basename(given) !== "shrunk.json" || !testedTooLittle(run) || plansBeforeShrinking(given).length > 0)

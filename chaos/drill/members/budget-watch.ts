@@ -129,7 +129,7 @@ export async function fileSizesBelow(root: string, shownAs: string): Promise<Fil
   return sizes;
 }
 
-/** With one file at a time, a node creates its files faster than the drill measures them. */
+/** If the drill awaited each file in turn, a node could create files faster than the drill measures them. */
 const filesAtOnce = 200;
 
 /** A server may change its user, and close its directory to that of the drill. */

@@ -226,13 +226,16 @@ function markedCallsOf(history: readonly HistoryEvent[], steps: readonly StorySt
     }));
 }
 
+const lastOf = (calls: readonly MarkedCall[]): MarkedCall | undefined =>
+  calls.toSorted((a, b) => a.toMs - b.toMs).at(-1);
+
 function* callReasonsOf(deliveries: readonly Delivery[], calls: readonly MarkedCall[]): Iterable<Reason> {
   for (const { node, fromMs, toMs } of calls)
     for (const delivery of deliveries.filter(({ sent }) => msOf(sent) >= fromMs && msOf(sent) <= toMs)) {
       const weight = delivery.from === node || delivery.to === node ? weights.call.own : weights.call.other;
       yield [delivery, isNews(delivery) ? weight : weight * shares.repeat];
     }
-  const last = calls.toSorted((a, b) => a.toMs - b.toMs).at(-1);
+  const last = lastOf(calls);
   const news = deliveries.findLast((it) => it.to === last?.node && hasArrived(it) && isNews(it));
   if (news !== undefined) yield [news, weights.lastNews];
 }
@@ -242,7 +245,7 @@ function* sourceReasonsOf(
   calls: readonly MarkedCall[],
   steps: readonly StoryStep[],
 ): Iterable<Reason> {
-  const last = calls.toSorted((a, b) => a.toMs - b.toMs).at(-1);
+  const last = lastOf(calls);
   const words = [...valuesOf(steps.filter(({ call, isEvidence }) => isEvidence && call === last?.id)).keys()];
   // A single word is only the key.
   if (last === undefined || words.length < 2) return;

@@ -104,7 +104,7 @@ export function lateAnswers(scene: Scene): Step[] {
   ];
 }
 
-/** The other nodes restart just as the victim is cut off. They must take no write while a lease lets it answer reads. */
+/** The other nodes restart just as the victim is cut off. They must refuse writes until its lease for reads has ended. */
 export function forgottenLease(scene: Scene): Step[] {
   const { members, victim, fromMs, untilMs } = scene;
   const others = members.filter((name) => name !== victim);
