@@ -6,7 +6,7 @@
 export function similarNames(name: string, known: readonly string[]): readonly string[] {
   return known
     .map((candidate) => ({ candidate, distance: editDistance(name, candidate) }))
-    .filter(({ candidate, distance }) => distance <= Math.max(2, candidate.length >> 2) || candidate.includes(name))
+    .filter(({ candidate, distance }) => distance <= editsMax(name, candidate) || candidate.includes(name))
     .sort((a, b) => a.distance - b.distance || (a.candidate < b.candidate ? -1 : 1))
     .slice(0, 3)
     .map(({ candidate }) => candidate);
@@ -17,6 +17,10 @@ export function didYouMean(name: string, known: readonly string[], otherwise: st
   const similar = similarNames(name, known);
   return similar.length === 0 ? otherwise : `did you mean ${similar.join(" or ")}?`;
 }
+
+/** Allows no edit in three letters, and one in four. More would give an unrelated word, such as `put` for `get`. */
+const editsMax = (name: string, candidate: string): number =>
+  Math.min(Math.max(2, candidate.length >> 2), Math.min(name.length, candidate.length) - 3);
 
 /** The number of letters to insert, remove or replace (Levenshtein distance). */
 function editDistance(a: string, b: string): number {

@@ -13,3 +13,10 @@ test("says where all names are listed when none is similar", () => {
   expect(didYouMean("stedy", known, "see the list")).toBe("did you mean steady?");
   expect(didYouMean("zzzzzz", known, "see the list")).toBe("see the list");
 });
+
+test("a short word gets the list instead of a word with another meaning", () => {
+  const operations = ["put", "set", "txn", "kill", "range", "lease"];
+  for (const name of ["get", "cut", "pull", "sent"]) expect(didYouMean(name, operations, "the list")).toBe("the list");
+  for (const name of ["kil", "kell"]) expect(similarNames(name, operations)).toEqual(["kill"]);
+  expect(similarNames("rnage", operations)).toEqual(["range"]);
+});
