@@ -152,10 +152,12 @@ class Campaign {
     // The error comes first, so that the verdict is the last line.
     const errorCode = this.#error && exitCodeOf(this.#error.thrown);
     const hasError = errorCode !== undefined;
+    // This clock starts with the process.
+    const commandMs = performance.now();
     printResult(
       isIdle
         ? [...notes, ...row("note", "no seed belongs to this shard")]
-        : linesOfEnding(campaign, { notes, runsMs, page, acceptOf, hasError, subject: this.#order.subject }),
+        : linesOfEnding(campaign, { notes, commandMs, page, acceptOf, hasError, subject: this.#order.subject }),
       this.#order,
     );
     if (hasError && campaign.judgement.verdict !== "violated")

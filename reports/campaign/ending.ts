@@ -48,8 +48,8 @@ export function linesOfFound({ summary, directory }: ListedRun, causes: readonly
 
 /** What a command knows about its campaign besides the runs. */
 export interface Ending {
-  /** The time that the runs took. A merge has the number of its shards instead. */
-  readonly runsMs?: number;
+  /** The time of the whole command, with builds and shrinking. A merge has the number of its shards instead. */
+  readonly commandMs?: number;
   readonly shards?: number;
   /** The command's own lines, which precede the verdict. */
   readonly notes?: readonly Line[];
@@ -66,14 +66,18 @@ export interface Ending {
 /** The result of a campaign. */
 export function linesOfEnding(campaign: JudgedCampaign, ending: Ending): Line[] {
   const { runs, coverage, judgement, isSearch = false } = campaign;
-  const { shards, acceptOf, page, hasError, subject } = ending;
+  const { shards, acceptOf, page, hasError, subject, commandMs } = ending;
   const causes = causesOfCampaign(campaign);
   const [only] = runs;
   const notes = [...linesOfAgreement(campaign), ...(ending.notes ?? [])];
   const isSingle = judgement.total === 1 && !isSearch && shards === undefined && judgement.problems.length === 0;
   const verdict = hasError && judgement.verdict === "holds" ? "unknown" : judgement.verdict;
   if (isSingle && only && verdictForCommand(only.summary) === verdict && causes.length <= 1)
-    return linesOfRun(only.summary, only.directory, { notes, accept: acceptOf?.(only.summary.causes ?? []) });
+    return linesOfRun(only.summary, only.directory, {
+      notes,
+      commandMs,
+      accept: acceptOf?.(only.summary.causes ?? []),
+    });
   const failing = causes.filter(({ excuse, example }) => excuse === undefined && !hasOnlyDoubts(example.summary));
   // The verdict counts the runs that others have replaced.
   const excused = causes.filter(({ excuse, example }) => excuse !== undefined && !testedTooLittle(example.summary));
@@ -192,9 +196,9 @@ function runCountText({ planned = 0, runs, coverage, judgement: { total } }: Jud
 }
 
 /** For example "12 runs, 3 failed, 1 excused, in 14.0 s: stale read". */
-function figuresOf(campaign: JudgedCampaign, { runsMs, shards }: Ending): string {
+function figuresOf(campaign: JudgedCampaign, { commandMs, shards }: Ending): string {
   const { judgement } = campaign;
-  const { total, failed, excuses } = judgement;
+  const { failed, excuses } = judgement;
   const lacking = [...failed, ...excuses.keys()].filter(testedTooLittle).length;
   const countOf = (runs: Iterable<(typeof failed)[number]>): number =>
     [...runs].filter((it) => !testedTooLittle(it)).length;
@@ -213,8 +217,7 @@ function figuresOf(campaign: JudgedCampaign, { runsMs, shards }: Ending): string
     ...countOfDoubts(judgement),
     ...(excused === 0 ? [] : [`${countText(excused)} excused`]),
     ...(lacking === 0 ? [] : [`${countText(lacking)} tested too little${replaced}`]),
-    // `runsMs` leaves out builds and trials, so it would mislead without a run.
-    ...(runsMs === undefined || total === 0 ? [] : [`in ${durationText(runsMs)}`]),
+    ...(commandMs === undefined ? [] : [`in ${durationText(commandMs)}`]),
   ];
   return `${figures.join(", ")}${names && `: ${names}`}`;
 }

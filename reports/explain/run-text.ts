@@ -32,13 +32,15 @@ export interface RunNotes {
   readonly notes?: readonly Line[];
   /** The command that accepts the failure. */
   readonly accept?: string | undefined;
+  /** The time of the whole command, with builds and shrinking. The last line has it instead of that of the run. */
+  readonly commandMs?: number | undefined;
 }
 
 /** @param directory undefined if the run was not kept */
 export function linesOfRun(
   run: ExplainableRun,
   directory: string | undefined,
-  { notes = [], accept }: RunNotes = {},
+  { notes = [], accept, commandMs = run.wallMs }: RunNotes = {},
 ): Line[] {
   const { verdict } = run;
   const { account, untested } = accountOfRun(run);
@@ -68,7 +70,7 @@ export function linesOfRun(
     ],
     page: directory && `${directory}/report.html`,
     verdict: verdictForCommand(run),
-    figures: `${headlineOf(run)}${failsAsExpected(run) ? ", violated as expected" : ""}`,
+    figures: `${headlineOf({ ...run, wallMs: commandMs })}${failsAsExpected(run) ? ", violated as expected" : ""}`,
   });
 }
 

@@ -179,7 +179,9 @@ async function checkUntil(path: string, plan: AnyPlan, flags: Flags, mode: RunMo
     printResult(row("note", "no violation so far; a replay without --until-ms gives the verdict"), flags);
     return exitCodes.passed;
   }
-  const lines = linesOfRun({ ...run, repeat: repeatOf(path, flags, mode) }, undefined);
+  const lines = linesOfRun({ ...run, repeat: repeatOf(path, flags, mode) }, undefined, {
+    commandMs: performance.now(),
+  });
   printResult(lines, flags);
   return exitCodes.failed;
 }
@@ -217,7 +219,7 @@ async function replayWhole(given: string, smallest: AnyPlan, flags: Flags, mode:
     const replayed: ReplayResult = { run: { ...summaryOf(result), history: result.history }, directory: place };
     replaceTextFile(flags.resultFile, JSON.stringify(replayed));
   }
-  printResult(linesOfRun({ ...result, ...summary }, place, { notes }), flags);
+  printResult(linesOfRun({ ...result, ...summary }, place, { notes, commandMs: performance.now() }), flags);
   return exitCodeOfVerdict(verdict);
 }
 

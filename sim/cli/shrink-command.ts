@@ -168,6 +168,6 @@ async function shrink(path: string, flags: Flags): Promise<number> {
     ...row("wrote", `${file} after ${counted(tries, "try", "tries")}; still ${failure}`),
   ];
   const told = { ...explainedSummaryOf(shrunk), repeat: replayLine(path, mode, flags.target) };
-  printResult(linesOfRun(told, isRepeated ? path : undefined, { notes }), flags);
+  printResult(linesOfRun(told, isRepeated ? path : undefined, { notes, commandMs: performance.now() }), flags);
   return exitCodeOfVerdict(verdictForCommand(told));
 }

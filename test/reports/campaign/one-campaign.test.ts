@@ -210,6 +210,25 @@ test("a violated trial counts also if Ctrl-C precedes the campaign", async () =>
   expect([code, stdout]).toEqual([1, expect.stringMatching(/^violated 1 run/m)]);
 });
 
+test.for([
+  ["a search", undefined, /^violated 1 run, 1 failed, in 47\.0 s: /m],
+  ["a single run", 1, /^violated outage seed 2 .* calls, 47\.0 s/m],
+] as const)("the last line of %s has the time of the build, the runs and the shrinking", async ([, extent, line]) => {
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
+  const shrink: World["shrink"] = async ({ listed }) => {
+    vi.advanceTimersByTime(40_000);
+    return listed;
+  };
+  vi.advanceTimersByTime(4_000);
+  const { stdout } = await search(
+    [afterKill],
+    (stage) => ({ stages: [{ ...stage, extent: extent ?? stage.extent, world: { ...stage.world, shrink } }] }),
+    () => vi.advanceTimersByTime(3_000),
+  );
+  expect(stdout).toMatch(line);
+});
+
 test("a stage shows its progress every 30 s, and never promises 0 s", async () => {
   vi.useFakeTimers();
   onTestFinished(() => void vi.useRealTimers());
@@ -258,7 +277,7 @@ test("a slow trial names the usual reasons after 15 s, and shows its time every 
 });
 
 test("a campaign without a run names no time, because that would leave out its trial", async () => {
-  expect((await search([])).stdout).toMatch(/^unknown {2}0 runs$/m);
+  expect((await search([])).stdout).toMatch(/^unknown {2}0 runs, in .*s$/m);
 });
 
 test("the reason of an undecided run keeps its further lines", async () => {
