@@ -29,7 +29,7 @@ export function linesOfAccount(account: Account, verdict: VerdictWord): Line[] {
   const short = isViolated ? undefined : account.short;
   const ofErrors = Object.fromEntries(Object.entries(account.excused).filter(([by]) => !ofSuites.includes(by)));
   const errors = totalOf(ofErrors);
-  const suffix = errors > 0 && !isViolated ? `; ${amountText(errors, "error")} excused` : "";
+  const suffix = errors > 0 && !isViolated ? `; ${amountText(errors, "error")} excused (see --verbose)` : "";
   const points = linesOfPoints(account, suffix);
   return [
     ...details(linesOfLoad(account, points.length > 0 ? "" : suffix), isViolated || points.length > 0),

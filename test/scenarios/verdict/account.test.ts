@@ -152,7 +152,7 @@ test("a search is short below 150 runs in all its shards, and a folder's until i
   );
   const { account, untested } = judge({ ...search, points: [{ name: "kill", runs: 2, total: 9 }] });
   expect(shown(linesOfAccount(account, "holds"))).toEqual([
-    "tried    kill at 2 of 9 points; 2 errors excused",
+    "tried    kill at 2 of 9 points; 2 errors excused (see --verbose)",
     "untested the search has tried only 2 of 9 points; run: faultline sim",
   ]);
   expect(shown(linesOfAccount(account, "holds"), true)).toContain(
