@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { budgetText } from "../../reports/campaign/budget.ts";
 import { runCampaign } from "../../reports/campaign/campaign.ts";
 import { defaultOut } from "../../reports/campaign/flags.ts";
-import { withSearchLimit } from "../../reports/campaign/longer-search.ts";
+import { newSeeds, withSearchLimit } from "../../reports/campaign/longer-search.ts";
 import { trialStages, type WarnedTrial } from "../../reports/campaign/trial.ts";
 import type { RunSink, Stage } from "../../reports/campaign/world.ts";
 import type { JudgedCampaign } from "../../reports/explain/campaign/campaign.ts";
@@ -295,14 +295,16 @@ const hasLooped = ({ plan, checks }: RunResult<AnyPlan | undefined>): boolean =>
   isGuestPlan(plan) && storeIn(plan)?.isCore === true && checks.some(({ name }) => name === runCompleteCheck);
 const tellEnd = (reason: string): void => void process.stderr.write(`the search ends early, because ${reason}\n`);
 
-/** A folder needs all its points. If the usual limit has not sufficed, the user's own is doubled. */
-function sufficientLimitOf({ guest, flags: { searchS = 0, searchRuns = 0 } }: Campaign): string[] {
+/** A folder needs all points of the same seeds. If the usual limit has not sufficed, the user's own is doubled. */
+function sufficientLimitOf({ guest, search, firstSeed, flags }: Campaign): string[] {
+  const { searchS = 0, searchRuns = 0 } = flags;
+  const seeds = newSeeds(search?.firstSeed ?? firstSeed, flags.seeds);
   const beyond = (given: number, usual: number): string => String(given < usual ? usual : 2 * given);
   // Most runs on the core are of small scopes, so their number says little.
-  if (guest === undefined) return ["--search-s", beyond(searchS, 600)];
+  if (guest === undefined) return ["--search-s", beyond(searchS, 600), ...seeds];
   return traitsOfTarget(guest).hasPoints
     ? ["--exhaustive"]
-    : ["--search-runs", beyond(searchRuns, sufficientRunsOf(guest))];
+    : ["--search-runs", beyond(searchRuns, sufficientRunsOf(guest)), ...seeds];
 }
 
 /** A search of only small scopes has no sufficient length, and a folder needs only its points. */

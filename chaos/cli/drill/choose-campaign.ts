@@ -6,7 +6,7 @@ import { existsSync, statSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { basename, join } from "node:path";
 import type { CampaignOrder } from "../../../reports/campaign/campaign.ts";
-import { sufficientSeconds, withSearchLimit } from "../../../reports/campaign/longer-search.ts";
+import { newSeeds, sufficientSeconds, withSearchLimit } from "../../../reports/campaign/longer-search.ts";
 import {
   chooseRuns,
   rangeText,
@@ -226,7 +226,7 @@ function chooseSearch(choice: Choice, ms: number): StagesOf {
       viewsJson: true,
       neededRuns: planner?.plans,
       longerSearch(runMs) {
-        const limit = ["--search-s", String(sufficientSeconds(runMs, planner?.plans))];
+        const limit = ["--search-s", String(sufficientSeconds(runMs, planner?.plans)), ...newSeeds(seed)];
         const words = withSearchLimit(choice.argv, limit);
         return words && faultlineLine(["drill", ...words], choice.target.selection?.environment);
       },

@@ -5,7 +5,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { cutOff } from "../../../reports/campaign/cut-off.ts";
-import { withSearchLimit } from "../../../reports/campaign/longer-search.ts";
+import { newSeeds, withSearchLimit } from "../../../reports/campaign/longer-search.ts";
 import { runCheck } from "../../../reports/cli/check-command.ts";
 import { runMerge } from "../../../reports/cli/merge-command.ts";
 import { linesOfAccount } from "../../../reports/explain/account-text.ts";
@@ -226,6 +226,16 @@ test("the command for a longer search keeps all but the limits", () => {
   );
   expect(withSearchLimit(argv, ["--search-runs", "150"])?.join(" ")).toBe(
     "--search-runs 150 --target ./kv.ts --seed 7",
+  );
+});
+
+test.each([
+  ["--search-runs 3", newSeeds(1), "--seed 1000001"],
+  ["--search-runs 3 --seed=7 --shard 2/2", newSeeds(7), "--seed 1000007"],
+  ["--seeds 5..9 --search-runs 3", newSeeds(100, { from: 5, to: 9 }), "--seed 1000100 --seeds 5"],
+])("the longer search after %s has new seeds", (typed, seeds, advised) => {
+  expect(withSearchLimit(`${typed} --target ./kv.ts`.split(" "), ["--search-runs", "150", ...seeds])?.join(" ")).toBe(
+    `--search-runs 150 ${advised} --target ./kv.ts`,
   );
 });
 

@@ -20,6 +20,15 @@ async function faultline(typed: string) {
   return { ...printed, runs: lines.map((line) => JSON.parse(line)) };
 }
 
+test.each([
+  ["", "--seed 1000001"],
+  [" --seed 8 --shard 1/2", "--seed 1000008"],
+  [" --seeds 2..2", "--seed 1000030 --seeds 1"],
+])("a short search%s advises one with new seeds", async (flags, seeds) => {
+  const { stdout } = await faultline(`sim steady --search-runs 1 --jobs 1 --out ${temporaryFolder({})}${flags}`);
+  expect(stdout).toContain(`; run: faultline sim --search-s 600 ${seeds} steady --jobs 1`);
+});
+
 describe.each(smallScopeNames)("--scope %s", (scope) => {
   test("a seed gives the same run alone, within a range, and from its plan", async () => {
     const out = temporaryFolder({});
