@@ -76,7 +76,7 @@ export async function exhaust(names: readonly string[], flags: ExhaustiveFlags):
       if (flags.json) process.stdout.write(`${JSON.stringify({ ...report, tool: toolVersion })}\n`);
     }
     const failed = ends.filter(({ verdict }) => verdict === "violated");
-    const isComplete = !signal.aborted && ends.every(({ end }) => isExpected(end, flags));
+    const isComplete = !signal.aborted && ends.every(({ verdict }) => verdict === "holds");
     const verdict = failed.length > 0 ? "violated" : isComplete ? "holds" : "unknown";
     const exhausted = ends.filter(({ end }) => end === "exhausted").length;
     const lines = linesOfScreen({
@@ -137,7 +137,7 @@ async function explore(scenario: SmallScenario, flags: ExhaustiveFlags, stop: Ab
   const steps = violation === undefined ? [] : describePath(explorer.cluster, violation.path);
   const report: ExhaustiveReport = {
     scenario: scenario.name,
-    verdict: end === "exhausted" ? "holds" : end === "violated" ? "violated" : "unknown",
+    verdict: end === "violated" ? "violated" : isExpected(end, flags) ? "holds" : "unknown",
     end,
     states: explorer.states,
     transitions: explorer.transitions,
@@ -168,8 +168,8 @@ function keep(report: ExhaustiveReport, path: string, scenario: SmallScenario): 
 }
 
 function linesOfExtent(report: ExhaustiveReport, flags: ExhaustiveFlags): string[] {
-  const { scenario, verdict, states, transitions, depth, wallMs, statesPerSecond, collisionChance } = report;
-  return rows(verdict === "unknown" ? "untested" : "tried", [
+  const { scenario, end, states, transitions, depth, wallMs, statesPerSecond, collisionChance } = report;
+  return rows(end === "exhausted" || end === "violated" ? "tried" : "untested", [
     `${scenario}: ${endText(report, flags)}; ${countText(states)} states, ${countText(transitions)} transitions, depth ${depth}, ${(wallMs / 1_000).toFixed(1)} s`,
     `${countText(statesPerSecond)} states/s; probability that two states were confused: below ${collisionChance.toExponential(0)}`,
   ]);

@@ -30,9 +30,10 @@ describe("faultline sim --exhaustive", () => {
   test("reports the reached depth and passes when it reaches a limit from the command line", async () => {
     expect(await run(["sim", "--exhaustive", "earlier-terms", "--depth", "5", "--json", "--out", folder])).toBe(0);
     const [line] = jsonLines();
-    expect(line).toMatchObject({ scenario: "earlier-terms", verdict: "unknown", end: "depth", depth: 5, rule: null });
+    expect(line).toMatchObject({ scenario: "earlier-terms", verdict: "holds", end: "depth", depth: 5, rule: null });
     expect(Number(line?.["waiting"])).toBeGreaterThan(0);
-    expect(printed.stderr).toMatch(/stopped at --depth, not exhausted: \d+ states not expanded/);
+    expect(printed.stderr).toMatch(/^untested .*stopped at --depth, not exhausted: \d+ states not expanded/m);
+    expect(printed.stderr).toMatch(/^holds +0 of 1 scenario exhausted/m);
   });
 
   test("stops at a limit of states", async () => {
