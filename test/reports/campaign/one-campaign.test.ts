@@ -90,7 +90,14 @@ async function search(
   const printed = await printedBy(() =>
     runCampaign({ stages: [stage], shrinking, out, json: false, signal, ...changes }),
   );
-  return { ...printed, kept, shrunk, overview: readFileSync(join(out, "overview.html"), "utf8") };
+  return {
+    ...printed,
+    kept,
+    shrunk,
+    get overview() {
+      return readFileSync(join(out, "overview.html"), "utf8");
+    },
+  };
 }
 
 const skipped: Untested = { kind: "fault", name: "pause", reason: "n1 is down", count: 7 };
@@ -276,7 +283,7 @@ test("a slow trial names the usual reasons after 15 s, and shows its time every 
   expect(vi.getTimerCount()).toBe(0);
 });
 
-test("a campaign without a run names no time, because that would leave out its trial", async () => {
+test("a campaign without a run names its time too", async () => {
   expect((await search([])).stdout).toMatch(/^unknown {2}0 runs, in .*s$/m);
 });
 
