@@ -230,7 +230,9 @@ test.for([
   vi.advanceTimersByTime(4_000);
   const { stdout } = await search(
     [afterKill],
-    (stage) => ({ stages: [{ ...stage, extent: extent ?? stage.extent, world: { ...stage.world, shrink } }] }),
+    (stage) => ({
+      stages: [{ ...stage, extent: extent ?? stage.extent, world: { ...stage.world, repeatsExactly: true, shrink } }],
+    }),
     () => vi.advanceTimersByTime(3_000),
   );
   expect(stdout).toMatch(line);
