@@ -133,7 +133,8 @@ export async function replayPlan(path: string, options: ReplayOptions = {}): Pro
  *
  * @example
  * expect(await replayKnown("known")).toHold();
- * @returns for each failure, the run of its smallest plan, and then those of its original plans
+ * @returns for each failure, the run of its smallest plan, and then those of its original plans. A smallest plan
+ * that tests too little has no run of its own if an original decides for it
  * @throws Error also when the directory has no plan
  */
 export async function replayKnown(directory: string, options: ReplayOptions = {}): Promise<ReplayedRun[]> {

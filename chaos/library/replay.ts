@@ -16,11 +16,11 @@ export async function replayPlan(path: string, options: ReplayOptions): Promise<
   const { target, out = defaultOut, signal } = options;
   signal?.throwIfAborted();
   const flags = ["--out", out, "--no-shrink", ...(target === undefined ? [] : ["--target", target])];
-  const { run, ...kept } = await runReplayCommand([...flags, "--", path], signal);
+  const { run, path: plan, ...kept } = await runReplayCommand([...flags, "--", path], signal);
   // An undecided replay has no other seed that stands in for it, and the command says what to do.
   const failure = passes(run) ? undefined : kept.printed;
   const { schedules = 1, recordedOnMachine } = run;
-  return { ...resultOf(run, kept), failure, plan: path, schedules, ...(recordedOnMachine && { recordedOnMachine }) };
+  return { ...resultOf(run, kept), failure, plan, schedules, ...(recordedOnMachine && { recordedOnMachine }) };
 }
 
 /** See the export of this name in sim.ts. */
@@ -34,6 +34,7 @@ export async function replayKnown(directory: string, options: ReplayOptions): Pr
       `${directory} has no known failure; give a directory that faultline sim --known has filled, or give one plan to replayPlan`,
     );
   const runs: ReplayedRun[] = [];
-  for (const file of files) runs.push(await replayPlan(file, options));
+  // The run of an original can already stand for the smallest plan.
+  for (const file of files) if (!runs.some(({ plan }) => plan === file)) runs.push(await replayPlan(file, options));
   return runs;
 }

@@ -57,7 +57,7 @@ export interface ReplayOptions {
 
 /** The run of a kept plan: the first of its schedules that fails, or else one that holds. */
 export interface ReplayedRun extends ScenarioRun {
-  /** The path of the plan. */
+  /** The path of the plan that gave this run. It can be a plan from before shrinking. */
   readonly plan: string;
   /** The number of schedules that have run. It is 1 if the plan fails at once, or repeats its recorded run exactly. */
   readonly schedules: number;

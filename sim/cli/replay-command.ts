@@ -50,6 +50,8 @@ import { explainRun, replayLine, shrinkSDefault, writeRun } from "./write-run-co
 /** The content of `--result-file`. */
 export interface ReplayResult {
   readonly run: Omit<RunResult, "plan">;
+  /** The path of the plan that gave the run. */
+  readonly path: string;
   /** Undefined if the run was not kept. */
   readonly directory: string | undefined;
 }
@@ -216,7 +218,7 @@ async function replayWhole(given: string, smallest: AnyPlan, flags: Flags, mode:
   progress.clear();
   if (flags.json) process.stdout.write(`${JSON.stringify(jsonOfRun(result, place))}\n`);
   if (flags.resultFile !== undefined) {
-    const replayed: ReplayResult = { run: { ...summaryOf(result), history: result.history }, directory: place };
+    const replayed: ReplayResult = { run: { ...summaryOf(result), history: result.history }, path, directory: place };
     replaceTextFile(flags.resultFile, JSON.stringify(replayed));
   }
   printResult(linesOfRun({ ...result, ...summary }, place, { notes, commandMs: performance.now() }), flags);
@@ -232,7 +234,7 @@ interface Replay {
 /**
  * Runs the plan. For the directory of a known failure, it then also runs the plans from before shrinking. It does the same
  * if a shrunk plan tests too little, because shrinking removes the calls that the other checks need. Returns the first plan
- * that fails, or else the first that holds, or else the given one.
+ * that fails, or else the first that holds on the same target, or else the given one.
  */
 async function runWithOriginals(path: string, plan: AnyPlan, replay: Replay) {
   let best = { path, plan, ran: await runPlan(path, plan, replay) };
@@ -242,7 +244,8 @@ async function runWithOriginals(path: string, plan: AnyPlan, replay: Replay) {
     const original = await planAt(file, replay.flags);
     const other = { path: file, plan: original, ran: await runPlan(file, original, replay) };
     if (isFailure(other.ran)) return other;
-    if (!passes(best.ran) && passes(other.ran)) best = other;
+    // `faultline shrink --target` gives a shrunk plan another target, about which the original says nothing.
+    if (!passes(best.ran) && passes(other.ran) && other.ran.target === best.ran.target) best = other;
     schedules += other.ran.schedules ?? 1;
   }
   return schedules === 1 ? best : { ...best, ran: { ...best.ran, schedules } };

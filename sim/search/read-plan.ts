@@ -117,12 +117,16 @@ export function noteOnDrill(path: string, simulated: AnyPlan): string | undefine
 
 /** Returns the files in the same directory that have this plan as it was before shrinking. */
 export function plansBeforeShrinking(path: string): string[] {
-  const { file } = readPlanFile(path);
+  const { file, plan } = readPlanFile(path);
   const [name, directory] = [basename(file), dirname(file)];
   if (name.startsWith("original-")) return [];
   const whole = join(directory, "plan.json");
-  return [...(name === "shrunk.json" && existsSync(whole) ? [whole] : []), ...originalsIn(directory)];
+  // `faultline shrink FILE` can write shrunk.json beside the plan.json of another run.
+  const hasWhole = name === "shrunk.json" && existsSync(whole) && originOf(readPlanFile(whole).plan) === originOf(plan);
+  return [...(hasWhole ? [whole] : []), ...originalsIn(directory)];
 }
+
+const originOf = (plan: AnyPlan): string => `${isStepPlan(plan) ? plan.scope : plan.scenario} ${plan.seed}`;
 
 /** Says that another plan gave the verdict, or why a shrunk plan gives none. @param ran the path of the plan that gave the run */
 export function noteOnShrunk(given: string, ran: string, run: RunResult<AnyPlan>): string | undefined {

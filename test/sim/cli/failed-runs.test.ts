@@ -89,6 +89,13 @@ test("the replay of a shrunk plan that tests too little gets the verdict of the 
   );
   expect(await replay({ "plan.json": shrunk, "shrunk.json": shrunk }, "shrunk.json")).toMatchObject({ code: 1 });
   expect(await replay({ "shrunk.json": shrunk }, "shrunk.json")).toMatchObject(ending(1, "keep the plan.json"));
+  // `faultline shrink other.json` also writes shrunk.json beside the plan.json of another run.
+  for (const other of [{ seed: 2 }, { scenario: "other" }]) {
+    const unrelated = JSON.stringify({ ...JSON.parse(whole), ...other });
+    expect(await replay({ "plan.json": unrelated, "shrunk.json": shrunk }, "shrunk.json")).toMatchObject(
+      ending(1, "keep the plan.json"),
+    );
+  }
 });
 
 test("a budget in runs ends the shrinking after so many", async () => {

@@ -8,12 +8,13 @@ import { expect, test } from "vitest";
 import { toHold } from "../../../check.ts";
 import { readPlanFile } from "../../../reports/files/plan-file.ts";
 import { presentMachine } from "../../../scenarios/plan/machine-label.ts";
-import type { StoredPlan } from "../../../scenarios/plan/plan-format.ts";
+import { planFileText, type StoredPlan } from "../../../scenarios/plan/plan-format.ts";
 import { replayKnown, replayPlan } from "../../../sim.ts";
 import { examples } from "../../chaos/package/examples.ts";
 import { builtProgram } from "../../kit/build.ts";
 import { temporaryFolder } from "../../kit/temporary-folder.ts";
 import { root } from "../../tidy/sources.ts";
+import { quietPlan } from "../scopes/cluster/quiet-plan.ts";
 
 expect.extend({ toHold });
 
@@ -153,6 +154,25 @@ test("the replay of a known failure also tries its original plan", () => {
   const harmless = { ...JSON.parse(original), faults: [] };
   writeFileSync(file, JSON.stringify(harmless));
   expect(faultline("replay known/lost")).toMatchObject({ status: 1, stdout: expect.stringContaining("original-ab") });
+});
+
+test("an original plan decides for a shrunk one only on the same target, and replayKnown runs it once", async () => {
+  const { cwd, use } = project();
+  use("repaired");
+  const [known, out] = [join(cwd, "known"), join(cwd, "out")];
+  const [shrunk, original] = [join(known, "lost/plan.json"), join(known, "lost/original-ab.json")];
+  const whole = readFileSync(shrunk, "utf8");
+  writeFileSync(shrunk, JSON.stringify({ ...JSON.parse(whole), faults: [], checks: ["watch"], requires: ["watch"] }));
+  const verdicts = async () => (await replayKnown(known, { out })).map(({ plan, verdict }) => [plan, verdict]);
+
+  writeFileSync(original, whole);
+  expect(await verdicts()).toEqual([[original, "holds"]]);
+
+  writeFileSync(original, planFileText({ ...quietPlan([]), checks: [], requires: [] }));
+  expect(await verdicts()).toEqual([
+    [shrunk, "unknown"],
+    [original, "holds"],
+  ]);
 });
 
 test("a replay without a plan is an error, and no test that passes", async () => {
