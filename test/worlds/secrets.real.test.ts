@@ -37,9 +37,11 @@ function projectWith(files: { readonly [path: string]: string }) {
       return { path, text: entry.isFile() ? withPackedData(readFileSync(path, "latin1")) : "" };
     });
     const printed = stdout + stderr;
-    const leaks = [...texts, { path: "terminal", text: printed }].flatMap(
-      ({ path, text }) => `${path} ${text}`.match(/.{0,60}madeUp.{0,20}/)?.map((line) => `${path}: ${line}`) ?? [],
-    );
+    const leaks = [...texts, { path: "terminal", text: printed }].flatMap(({ path, text }) => {
+      const whole = `${path} ${text}`;
+      const at = whole.indexOf("madeUp");
+      return at < 0 ? [] : `${path}: ${whole.slice(Math.max(0, at - 60), at + 26)}`;
+    });
     expect(leaks).toEqual([]);
     return { status, printed };
   }
