@@ -55,16 +55,20 @@ const scenarioFile = `import { at, scenario, workload } from "faultline";
 export default scenario({ name: "kill", durationMs: 800, faults: [at(600).kill("n1"), at(700).restart("n1")],
   workload: workload({ clients: 1, keys: 1, operationsPerSecond: 10, operations: { put: 1, get: 1 } }) });`;
 
+/** It names its target by a relative path, so all projects share it. */
+let foundPlan: string | undefined;
+
 /** A project whose directory `known` has a plan with one write shortly before a kill. */
 function project() {
   const cwd = temporaryFolder({ "server.mjs": servers.broken, "kv.ts": storeFile, "kill.ts": scenarioFile });
   const faultline = (words: string) =>
     spawnSync(process.execPath, [builtProgram, ...words.split(" ")], { cwd, encoding: "utf8" });
   const sim = `sim --target ${join(cwd, "kv.ts")} --jobs 1 --no-shrink --drills 0`;
-  const found = faultline(`${sim} --from kill.ts --json`);
-  const { digest: _, ...plan }: StoredPlan = JSON.parse(
-    readFileSync(join(cwd, JSON.parse(found.stdout).run, "plan.json"), "utf8"),
+  foundPlan ??= readFileSync(
+    join(cwd, JSON.parse(faultline(`${sim} --from kill.ts --json`).stdout).run, "plan.json"),
+    "utf8",
   );
+  const { digest: _, ...plan }: StoredPlan = JSON.parse(foundPlan);
   const calls = [{ id: 1, atMs: 400, operation: { op: "put", key: "k00", value: "v1" } as const }];
   const clients = plan.clients.slice(0, 1).map((client) => ({ ...client, calls }));
   mkdirSync(join(cwd, "known/lost"), { recursive: true });
