@@ -52,6 +52,7 @@ jobs:
           - manual
           - package
           - first-steps
+          - later-steps
           - releases
           - repetitions
     # Drills create network namespaces, mounts and loop devices.

@@ -45,6 +45,7 @@ const patterns = {
   manual: "docs/.*",
   package: "chaos/package/(install|jest|other-systems)",
   "first-steps": "chaos/package/first-steps",
+  "later-steps": "chaos/package/later-steps",
   releases: "chaos/package/releases",
 };
 

@@ -11,6 +11,7 @@ import { shells } from "../../kit/readme-commands.ts";
 import { committedFiles } from "../../tidy/pages.ts";
 import { root } from "../../tidy/sources.ts";
 import { describeFirstSteps, type Setting, stepMsMax } from "./first-steps.ts";
+import { describeLaterSteps } from "./later-steps.ts";
 import { UserProject } from "./user-project.ts";
 
 describe("with the newest npm", () => {
@@ -31,4 +32,5 @@ describe("with the newest npm", () => {
   afterAll(() => rmSync(folder, { recursive: true }));
 
   describeFirstSteps(() => setting);
+  describeLaterSteps(() => setting);
 });
