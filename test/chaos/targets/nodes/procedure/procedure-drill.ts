@@ -15,6 +15,7 @@ import type { RunResult } from "../../../../../scenarios/verdict/run-result.ts";
 import { stockEtcd } from "../../../cluster/stock-etcd.ts";
 
 export const names = ["n1", "n2", "n3"];
+export const eachOutage = names.map((name) => `outage ${name}`);
 
 type PrintedRun = Pick<RunResult, "verdict" | "checks" | "cluster" | "impacts" | "unavailableMs"> & {
   readonly run: string;
