@@ -55,17 +55,6 @@ test("`faultline report` writes the same page from the stored run", async () => 
   expect(readFileSync(report, "utf8").split("\n")).toEqual(before.split("\n"));
 });
 
-test("the replay of a shrunk plan has the steps of the search, with a fault long before the wrong answer", () => {
-  const folder = temporaryFolder();
-  spawnSync(process.execPath, [builtProgram, "init", "--core", "paxos"], { cwd: folder });
-  const [target, out] = [join(folder, "paxos/messages.ts"), join(folder, "out")];
-  const stepsOf = (text: string) => text.match(/^ +\d+\.\d+ s .*/gm);
-  const found = faultline("sim", "--no-keep-going", "--jobs", "1", "--target", target, "--out", out);
-  expect(stepsOf(found)).toContainEqual(expect.stringMatching(/ fault +the request .* arrives again/));
-  const [shrunk = ""] = globSync(join(out, "*/shrunk.json"));
-  expect(stepsOf(faultline("replay", shrunk, "--out", temporaryFolder()))).toEqual(stepsOf(found));
-});
-
 test.skipIf(hasNoBrowser)("the diagram of a chatty Raft has a few readable arrows (Debian: chromium)", async () => {
   const { failure, report } = await failureOf(
     join(import.meta.dirname, "../../../planted/ts-raft/core.mts:bug=read"),

@@ -2,22 +2,11 @@
  * Store files with a core under `faultline sim`: what a core sees of its host, and what comes of its mistakes.
  */
 
-import { spawnSync } from "node:child_process";
-import { globSync, readFileSync, writeFileSync } from "node:fs";
+import { globSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
-import { builtProgram } from "../../../kit/build.ts";
 import { temporaryFolder } from "../../../kit/temporary-folder.ts";
-
-function faultline(cwd: string, ...words: string[]) {
-  const { status, stdout, stderr } = spawnSync(process.execPath, [builtProgram, ...words], {
-    cwd,
-    encoding: "utf8",
-    timeout: 120_000,
-    killSignal: "SIGKILL",
-  });
-  return { status, text: stdout + stderr };
-}
+import { example, faultline } from "./core-runs.ts";
 
 const fileAt = (folder: string, pattern: string): string =>
   join(folder, globSync(`reports/out/${pattern}`, { cwd: folder })[0] ?? expect.unreachable(`no file is ${pattern}`));
@@ -57,10 +46,13 @@ function runWith(store: string, faults = "") {
     "--target",
     "./kv.mjs",
     "--verify",
+    "--no-shrink",
     "--out",
     "reports/out",
   );
-  const trace = (): string => faultline(folder, "replay", fileAt(folder, "short*/plan.json"), "--trace").text;
+  let traced: string | undefined;
+  const trace = (): string =>
+    (traced ??= faultline(folder, "replay", fileAt(folder, "short*/plan.json"), "--trace").text);
   const logOf = (node: string): string =>
     trace()
       .split("\n")
@@ -70,13 +62,7 @@ function runWith(store: string, faults = "") {
 }
 
 describe("the example", () => {
-  function example() {
-    const folder = temporaryFolder();
-    expect(faultline(folder, "init", "--core", "paxos").status).toBe(0);
-    return { folder, search: (...flags: string[]) => faultline(folder, "sim", "--jobs", "1", ...flags) };
-  }
-
-  test("shrinks its bug to a repeated request, which the steps, the page and the trace show", () => {
+  test("shrinks its bug to a repeated request, which the steps, the page, the trace and a replay show", () => {
     const { folder, search } = example();
     const { status, text } = search("--no-keep-going", "--target", "./paxos/messages.ts");
     expect([status, text]).toEqual([
@@ -90,18 +76,10 @@ describe("the example", () => {
     expect(readFileSync(fileAt(folder, "*/report.html"), "utf8")).toMatch(/n\d→n\d \{ type: .{1,6}accept/);
     const replayed = faultline(folder, "replay", shrunk, "--trace");
     expect(replayed).toEqual({ status: 1, text: expect.stringMatching(/n\d→n\d \{ type: 'prepare'/) });
-  });
-
-  test("holds after its repair, with simulated messages and with simulated sockets", () => {
-    const { folder, search } = example();
-    const core = join(folder, "paxos/core.ts");
-    writeFileSync(core, readFileSync(core, "utf8").replace("last.sequence ===", "last.sequence >="));
-    const ofMessages = search("--search-runs", "40", "--verbose", "--target", "./paxos/messages.ts");
-    expect(ofMessages.status, ofMessages.text).toBe(0);
-    for (const kind of ["lostMessage", "lateMessage", "repeatedMessage", "repeatedRequest", "powerLoss", "clockDrift"])
-      expect(ofMessages.text).toMatch(new RegExp(`\\d ${kind}`));
-    const ofSockets = search("crash-recover-all", "--seed", "1", "--target", "./paxos/sockets.ts");
-    expect(ofSockets.status, ofSockets.text).toBe(0);
+    // The fault lies long before the wrong answer, and the replay must still have the steps of the search.
+    const stepsOf = (printed: string) => printed.match(/^ +\d+\.\d+ s .*/gm);
+    expect(stepsOf(text)).toContainEqual(expect.stringMatching(/ fault +the request .* arrives again/));
+    expect(stepsOf(faultline(folder, "replay", shrunk).text)).toEqual(stepsOf(text));
   });
 
   test("is refused by a drill", () => {
