@@ -3,6 +3,7 @@
  * holds with evidence for the correct one, or the run lists it as not tested.
  */
 
+import assert from "node:assert";
 import { describe, expect, test } from "vitest";
 import { hasEvidence } from "../../../scenarios/check/verdict.ts";
 import { at } from "../../../scenarios/plan/faults/timeline.ts";
@@ -85,14 +86,10 @@ export function testRestartsIn(world: World): void {
 }
 
 /** Defines the tests of one column. */
-export function testEachCheckIn(world: World): void {
-  describe.each(rowNames)("the check %s", (name) => {
+export function testEachCheckIn(world: World, names: readonly string[] = rowNames): void {
+  describe.each(names)("the check %s", (name) => {
     const row = subjects[name] ?? expect.unreachable(`add subjects for the check ${name}`);
-    const expectUntested = async (given: Case, reason: RegExp): Promise<void> => {
-      const { checks, untested } = await runIn(world, given);
-      expect(checks.filter((check) => check.name === name)).toEqual([]);
-      expect(untested).toContainEqual(expect.objectContaining({ name, reason: expect.stringMatching(reason) }));
-    };
+    const expectUntested = (given: Case, reason: RegExp) => expectUntestedIn(world, name, given, reason);
     if (row === ofEtcd) {
       test("is listed as not tested on a store", () => expectUntested({ checks: [name] }, /lacks its calls/));
       return;
@@ -133,19 +130,31 @@ export function testEachCheckIn(world: World): void {
       expect(checks.filter(({ verdict }) => verdict !== "holds")).toEqual([]);
       expect(checks.filter(hasEvidence).map((check) => check.name)).toContain(name);
     });
-    // The worlds share the code of exceptions, so the cheapest one stands for all.
-    if (world === "wasm") {
-      test("is listed with its reason if the file excludes it", () =>
-        expectUntested(
-          { ...broken, settings: { ...broken.settings, flaw: row.allowedFlaw ?? row.flaw, except: name } },
-          /a test says so/,
-        ));
-
-      if (row.allowedFlaw === undefined) return;
-      test("still finds a runtime error if the file excludes it", async () => {
-        const { checks } = await runIn(world, { ...broken, settings: { ...broken.settings, except: name } });
-        expect(checks.find((check) => check.name === name)?.verdict).toBe("violated");
-      });
-    }
   });
+}
+
+/** The checks that a store file can break, and so exclude. */
+export const excludableNames = rowNames.filter((name) => typeof subjects[name] === "object");
+
+/** Defines the tests of excluded checks. The worlds share the code of exceptions, so the cheapest one stands for all. */
+export function testExceptionsOf(names: readonly string[]): void {
+  describe.each(names)("the check %s", (name) => {
+    const row = subjects[name];
+    assert(typeof row === "object");
+    const excluding = (flaw: string): Case => ({ ...row, settings: { ...row.settings, flaw, except: name } });
+    test("is listed with its reason if the file excludes it", () =>
+      expectUntestedIn("wasm", name, excluding(row.allowedFlaw ?? row.flaw), /a test says so/));
+
+    if (row.allowedFlaw === undefined) return;
+    test("still finds a runtime error if the file excludes it", async () => {
+      const { checks } = await runIn("wasm", excluding(row.flaw));
+      expect(checks.find((check) => check.name === name)?.verdict).toBe("violated");
+    });
+  });
+}
+
+async function expectUntestedIn(world: World, name: string, given: Case, reason: RegExp): Promise<void> {
+  const { checks, untested } = await runIn(world, given);
+  expect(checks.filter((check) => check.name === name)).toEqual([]);
+  expect(untested).toContainEqual(expect.objectContaining({ name, reason: expect.stringMatching(reason) }));
 }

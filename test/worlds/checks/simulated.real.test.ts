@@ -5,20 +5,32 @@ import { describe, expect, test } from "vitest";
 import { guestOfTarget } from "../../../sim/targets/guest-targets.ts";
 import { guestScope } from "../../../sim/targets/scope.ts";
 import { subjectOf } from "../../../sim/targets/subject-of.ts";
+import { repetitions } from "../../kit/repetitions.ts";
 import { buildMsMax, whyNoGo } from "../../sim/go/go.ts";
 import { whyNotNative } from "../../sim/linux/native.ts";
-import { testEachCheckIn, testRestartsIn } from "./matrix.ts";
+import { excludableNames, rowNames, testEachCheckIn, testExceptionsOf, testRestartsIn } from "./matrix.ts";
 import { restartOf, runIn, targetOf } from "./runs.ts";
 
 const noGo = whyNoGo();
 const notNative = noGo ?? whyNotNative();
 
+/** These checks depend on the disk, the processes or the logs of their world. The worlds share the code of the others. */
+const ofWorld = ["durable", "members-stay-up", "assertions", "member-logs", "shutdowns", "idle", "leaks", "commands"];
+/** A check of the history, an audit, and the two checks that see runtime errors. */
+const ofExceptions = ["linearizable", "majority", "members-stay-up", "shutdowns"];
+
+function someOrAll(some: readonly string[], all: readonly string[]): readonly string[] {
+  const ordered = [...new Set([...some, ...all])];
+  return ordered.slice(0, repetitions({ short: some.length, full: ordered.length }));
+}
+
 describe.skipIf(notNative)(`as a native guest${notNative ? ` (${notNative})` : ""}`, { timeout: buildMsMax }, () => {
-  testEachCheckIn("native");
+  testEachCheckIn("native", someOrAll(ofWorld, rowNames));
 });
 
 describe.skipIf(noGo)(`as WebAssembly${noGo ? ` (${noGo})` : ""}`, { timeout: buildMsMax }, () => {
   testEachCheckIn("wasm");
+  testExceptionsOf(someOrAll(ofExceptions, excludableNames));
   testRestartsIn("wasm");
 
   test("a node that may exit must stay up after the faults", async () => {
