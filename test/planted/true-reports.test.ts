@@ -3,6 +3,7 @@
  */
 import { expect, test } from "vitest";
 import type { clusterScope } from "../../sim/scopes/cluster/scope.ts";
+import { repetitions } from "../kit/repetitions.ts";
 import { expectTrueSteps } from "../worlds/true-steps.ts";
 import { readBugs } from "./command/planted-bugs.ts";
 import { loadSources } from "./load-sources.ts";
@@ -12,24 +13,36 @@ const bugs = readBugs();
 const seedsMax = 30;
 
 // Without invariants, a run goes on until its clients see the harm.
-test.for([
+const rows = [
   ["applied-index-left-behind", "crash-recover-all", "with"],
+  ["checksums-are-not-verified", "bit-rot-in-log", "without"],
+  ["followers-skip-permissions", "users-and-roles", "without"],
+  ["watch-misses-events-of-snapshot", "slow-follower-snapshot", "without"],
   ["applied-index-left-behind", "crash-recover-all", "without"],
   ["applied-before-committed", "leader-cut-off", "with"],
-  ["checksums-are-not-verified", "bit-rot-in-log", "without"],
   ["damaged-record-is-served", "bit-rot-in-backend", "without"],
   ["recovering-member-votes", "stale-during-election", "without"],
   ["range-end-is-included", "mixed-everything", "without"],
-  ["followers-skip-permissions", "users-and-roles", "without"],
-  ["watch-misses-events-of-snapshot", "slow-follower-snapshot", "without"],
   ["read-index-is-capped-at-own-log", "slow-disks", "without"],
-] as const)("the report of %s in %s is true, %s invariants", ([name, scenario, invariants]) => {
-  const bug = bugs.find((it) => it.name === name) ?? expect.unreachable(`no bug is named ${name}`);
-  const scope = loadSources<{ clusterScope: typeof clusterScope }>("sim/scopes/cluster/scope.ts", bug, {}).clusterScope;
-  for (let seed = 1; seed <= seedsMax; seed++) {
-    const run = scope.explain(scope.generate({ scenario, seed }), { verify: false, invariants: invariants === "with" });
-    expectTrueSteps(run, `seed ${seed}`);
-    if (run.verdict === "violated") return;
-  }
-  expect.unreachable(`none of ${seedsMax} seeds shows the bug`);
-});
+] as const;
+
+test.for(rows.slice(0, repetitions({ short: 4, full: rows.length })))(
+  "the report of %s in %s is true, %s invariants",
+  ([name, scenario, invariants]) => {
+    const bug = bugs.find((it) => it.name === name) ?? expect.unreachable(`no bug is named ${name}`);
+    const scope = loadSources<{ clusterScope: typeof clusterScope }>(
+      "sim/scopes/cluster/scope.ts",
+      bug,
+      {},
+    ).clusterScope;
+    for (let seed = 1; seed <= seedsMax; seed++) {
+      const run = scope.explain(scope.generate({ scenario, seed }), {
+        verify: false,
+        invariants: invariants === "with",
+      });
+      expectTrueSteps(run, `seed ${seed}`);
+      if (run.verdict === "violated") return;
+    }
+    expect.unreachable(`none of ${seedsMax} seeds shows the bug`);
+  },
+);
