@@ -1,5 +1,5 @@
 /*
- * The example of git, from the command line to the damaged files.
+ * The example of git, from the command line to the damaged files. examples.long.test.ts searches its safe setting.
  */
 import { spawnSync } from "node:child_process";
 import { readFileSync } from "node:fs";
@@ -10,7 +10,7 @@ import { printedBy } from "../../../kit/printed.ts";
 import { runAmong } from "../../../kit/run-command.ts";
 import { temporaryFolder } from "../../../kit/temporary-folder.ts";
 import { whyNotNative } from "../../linux/native.ts";
-import { onlyCrashes, searched } from "./folders.ts";
+import { onlyCrashes } from "./folders.ts";
 
 const bundled = await loadBundled("sim", () => import("../../../../sim/cli/index.ts"));
 
@@ -39,9 +39,5 @@ describe.skipIf(lack)(`git${lack ? ` (${lack})` : ""}`, () => {
       encoding: "utf8",
     });
     expect(stderr).toMatch(/your current branch appears to be broken/);
-  });
-
-  test("holds with core.fsync=all", async () => {
-    expect(await searched(`${target},FSYNC=all`)).toMatchObject({ verdict: "holds" });
   });
 });
