@@ -335,6 +335,7 @@ export class MemberHost {
 
   #advance(member: SimMember, inputs: readonly Input[]): void {
     const sole = soleWorkOf(member, inputs);
+    const { appliedIndex } = member;
     this.lastInputs = inputs;
     let outputs: readonly Output[];
     try {
@@ -343,7 +344,8 @@ export class MemberHost {
       this.#failed(error);
       return;
     }
-    this.#world.stepped(this, inputs, outputs, sole);
+    // An entry that was applied after the input can have changed the leader or the members that the input met.
+    this.#world.stepped(this, inputs, outputs, member.appliedIndex === appliedIndex ? sole : undefined);
     if (outputs.length > 0) this.#carryOut(outputs);
     this.disk.stepped();
     const isFull = this.disk.takeSpaceChange();
