@@ -21,8 +21,18 @@ export interface WriterWorld {
 
 const timeoutMsOf = ({ finalReads = {} }: WriterWorld): number => callMsOf(finalReads);
 
+/** Returns a function that gets the time without progress, and returns the client once, when it must begin. */
+export function patientWriterOf(world: WriterWorld): (withoutProgressMs: number) => PlannedClient | undefined {
+  let afterMs = patientWriterAfterMs(world);
+  return (withoutProgressMs) => {
+    if (withoutProgressMs < afterMs) return undefined;
+    afterMs = Number.POSITIVE_INFINITY;
+    return patientWriter(world);
+  };
+}
+
 /** The time after the healing at which it begins. Infinite if the plan has such a client itself. */
-export function patientWriterAfterMs(world: WriterWorld): number {
+function patientWriterAfterMs(world: WriterWorld): number {
   const { safetyMs, progressBoundMs } = world.plan.phases;
   const isLateWrite = ({ atMs, operation }: PlannedCall): boolean =>
     atMs >= safetyMs + 0.75 * progressBoundMs && provesProgress(operation);
@@ -34,7 +44,7 @@ export function patientWriterAfterMs(world: WriterWorld): number {
 const putOfEtcd = (callId: number): PlannedOperation => ({ op: "put", key: "faultline/progress", value: `p${callId}` });
 
 /** It writes at one node after the other, until the time limit for progress. */
-export function patientWriter(world: WriterWorld): PlannedClient {
+function patientWriter(world: WriterWorld): PlannedClient {
   const { plan, recorder, progressWrite = putOfEtcd } = world;
   const { safetyMs, progressBoundMs } = plan.phases;
   const firstMs = Math.floor(patientWriterAfterMs(world));

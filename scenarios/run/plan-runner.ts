@@ -14,7 +14,7 @@ import type { CheckpointWorld } from "./checkpoint.ts";
 import { ClientLinks, type LinkOptions } from "./clients/client-links.ts";
 import { PlannedSessions } from "./clients/sessions.ts";
 import { type FaultWorld, makePacedFaults } from "./faults/paced-faults.ts";
-import { patientWriter, patientWriterAfterMs, type WriterWorld } from "./patient-writer.ts";
+import { patientWriterOf, type WriterWorld } from "./patient-writer.ts";
 import { type OnMissedLimit, patience } from "./run-on.ts";
 import { callMsOf, type FinalReads } from "./session/final.ts";
 import { type PhaseOutput, PhaseSchedule } from "./session/phase-schedule.ts";
@@ -91,14 +91,13 @@ export class PlanRunner {
   #onFinalReads: ((end: EndOfReads) => void) | undefined;
   #isOpen = true;
   #hasEndedFaults = false;
-  /** Infinite once that client has begun. */
-  #patientWriterAfterMs: number;
+  readonly #patientWriterAfter: ReturnType<typeof patientWriterOf>;
 
   constructor(world: PlanWorld) {
     const { plan, members, recorder, nowMs, clientsOf, servesClients } = world;
     this.#world = world;
     this.#clients = plan.clients;
-    this.#patientWriterAfterMs = patientWriterAfterMs(world);
+    this.#patientWriterAfter = patientWriterOf(world);
     const isPaced = plan.phases.awaitsRestarts === true;
     this.#schedule = new PhaseSchedule({
       plan: isPaced ? { ...plan, faults: [] } : plan,
@@ -232,9 +231,8 @@ export class PlanRunner {
   readonly #wake = (): void => {
     const { nowMs } = this.#world;
     this.#carryOut(this.#schedule.wake(nowMs()));
-    if (this.#schedule.withoutProgressMs(nowMs()) < this.#patientWriterAfterMs) return;
-    this.#patientWriterAfterMs = Number.POSITIVE_INFINITY;
-    this.#sessions.startClient(patientWriter(this.#world));
+    const writer = this.#patientWriterAfter(this.#schedule.withoutProgressMs(nowMs()));
+    if (writer !== undefined) this.#sessions.startClient(writer);
   };
 
   #checkpoint(done: () => void): void {

@@ -74,8 +74,7 @@ export async function shrinkFailure(
       tries += 1;
       if (isGuestPlan(attempt.plan)) effort += effortOf(result);
       const shown = showing(result);
-      // A correct cluster also fails a few writes right after healing, so half of the failed writes must stay.
-      attempt.fails = shown !== undefined && 2 * stalledWritesOf(result) >= stalledWritesOf(failed);
+      attempt.fails = shown !== undefined;
       if (!attempt.fails) continue;
       lastFailed = shown;
       whole = untilMs === undefined ? { run: shown, since: [] } : { ...whole, since: [...whole.since, attempt.plan] };
@@ -115,13 +114,4 @@ export function showingCauseOf(failed: RunResult<AnyPlan>, other: RunResult<AnyP
     focus(other, (cause) => (cause === shown ? 0 : Number.POSITIVE_INFINITY));
   if (wanted === undefined || !other.checks.some(({ verdict }) => verdict === "violated")) return undefined;
   return showing(wanted) ?? showing(sameBugIn(other, failed, wanted));
-}
-
-/**
- * Counts the writes attempted after healing if `progress` is the first violated check; otherwise 0. It is also 0 for a Go
- * server, whose shrinker keeps some late writes by itself.
- */
-function stalledWritesOf({ checks, plan }: RunResult<AnyPlan>): number {
-  const first = checks.find(({ verdict }) => verdict === "violated");
-  return first?.name === "progress" && !isGuestPlan(plan) ? first.judged : 0;
 }

@@ -27,6 +27,7 @@ import type { CallEvent, HistoryEvent } from "../../../scenarios/history/history
 import type { Fault } from "../../../scenarios/plan/faults/faults.ts";
 import type { Plan, PlannedClient } from "../../../scenarios/plan/plan.ts";
 import { PlannedSessions, type SessionsWorld } from "../../../scenarios/run/clients/sessions.ts";
+import { patientWriterOf } from "../../../scenarios/run/patient-writer.ts";
 import { needsOperator } from "../../../scenarios/run/session/operator.ts";
 import { operatorEveryMs } from "../../../scenarios/run/session/operator-call.ts";
 import { type PhaseOutput, PhaseSchedule } from "../../../scenarios/run/session/phase-schedule.ts";
@@ -96,6 +97,7 @@ export class World implements HostWorld<MemberHost> {
   readonly links: ClientLinks;
   readonly #sessions: PlannedSessions;
   readonly #phases: PhaseSchedule;
+  readonly #patientWriterAfter: ReturnType<typeof patientWriterOf> | undefined;
   readonly #rules = new ClusterRules();
   readonly #faults: CoreFaults;
   readonly #passwords: SimPasswords;
@@ -131,6 +133,7 @@ export class World implements HostWorld<MemberHost> {
     this.#faults = new CoreFaults(this);
     const faults = this.#faults.log.expect(plan);
     this.#phases = new PhaseSchedule({ plan: { ...plan, faults }, recorder: this.recorder });
+    if (plan.checks.includes("progress")) this.#patientWriterAfter = patientWriterOf({ plan, recorder: this.recorder });
     this.#begin();
   }
 
@@ -346,7 +349,7 @@ export class World implements HostWorld<MemberHost> {
       case kinds.phases:
         if (event.number === operatorNumber) this.#wakeOperator();
         else if (typeof event.payload === "function") event.payload();
-        else this.#carryOut(this.#phases.wake(this.#nowMs()));
+        else this.#wakePhases();
         return;
     }
     const host = this.hosts[event.slot];
@@ -389,6 +392,12 @@ export class World implements HostWorld<MemberHost> {
       text: `a message of type ${message.type} changes when it is encoded and decoded: ${why}`,
     };
     return undefined;
+  }
+
+  #wakePhases(): void {
+    this.#carryOut(this.#phases.wake(this.#nowMs()));
+    const writer = this.#patientWriterAfter?.(this.#phases.withoutProgressMs(this.#nowMs()));
+    if (writer !== undefined) this.startClient(writer);
   }
 
   #carryOut(outputs: readonly PhaseOutput[]): void {

@@ -7,7 +7,6 @@ import { shrinkFaults, shrinkPlan, sizeOf } from "../../../scenarios/search/shri
 import { type Attempts, SmallestPlan } from "../../../scenarios/search/shrink/smallest-plan.ts";
 import { planOf, runPlan } from "../../../sim/scopes/cluster/runner.ts";
 import { raftScope } from "../../../sim/scopes/raft/scope.ts";
-import { defaultMode } from "../../../sim/scopes/scope.ts";
 import { scopes } from "../../../sim/scopes/scopes.ts";
 import { runSeed } from "../../../sim/scopes/steps/run-steps.ts";
 import { shrinkFailure } from "../../../sim/search/shrink-failure.ts";
@@ -72,22 +71,16 @@ test("shrinking keeps the copy of a disk that a remaining fault restores, so tha
   expect(namesOf(smallest)).toEqual(["copyDisk", "restoreDisk"]);
 });
 
-test("shrinking a lack of progress keeps half of the failed writes", async () => {
-  // The lease does not exist, so every put fails.
-  const operation = { op: "put", key: "a", value: "v", lease: "9" } as const;
-  const calls = Array.from({ length: 8 }, (_, position) => ({
-    id: position + 1,
-    atMs: 200 + 100 * position,
-    operation,
-  }));
-  const failed = runPlan({
+test("a plan whose few writes fail, as after shrinking, shows no lack of progress in a sound cluster", () => {
+  // The lease does not exist, so the put fails.
+  const calls = [{ id: 1, atMs: 200, operation: { op: "put", key: "a", value: "v", lease: "9" } }] as const;
+  const { checks } = runPlan({
     ...quietPlan([]),
     clients: [{ client: 1, home: 0, timeoutMs: 2_000, failover: false, calls }],
-    phases: { safetyMs: 100, progressBoundMs: 2_000, settleMs: 100 },
+    phases: { safetyMs: 100, progressBoundMs: 4_000, settleMs: 100 },
     checks: ["progress"],
   });
-  const { plan } = await shrinkFailure(failed, { mode: defaultMode, mayGoOn: () => true });
-  expect(plan).toHaveProperty("clients.0.calls.length", 4);
+  expect(checks).toContainEqual(expect.objectContaining({ name: "progress", verdict: "holds", judged: 2 }));
 });
 
 test("a failure that needs a snapshot shrinks to few calls, because the threshold is lowered with them", () => {
