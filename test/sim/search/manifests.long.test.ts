@@ -26,8 +26,12 @@ function newMachine(): string {
   return folder;
 }
 
-const hasStoredFailure = (folder: string): boolean =>
-  readdirSync(folder, { recursive: true, encoding: "utf8" }).some((path) => /\bknown\/.*found-\w+\.json$/.test(path));
+function hasStoredFailure(folder: string): boolean {
+  const paths = readdirSync(folder, { recursive: true, encoding: "utf8" });
+  return [/\bknown\/.*found-\w+\.json$/, /\/shard-\d+-of-\d+\.json$/].every((file) =>
+    paths.some((it) => file.test(it)),
+  );
+}
 
 /** @param isKilled the job's process group gets SIGKILL when it has stored a failure */
 async function job(cwd: string, command: string, variables: NodeJS.ProcessEnv, isKilled = false) {
@@ -67,24 +71,20 @@ test.each(manifests)(
     const { carried, variables, shards } = manifest;
     const merging = newMachine();
     const machine = (): string => (carried === undefined ? merging : newMachine());
-    const [finished, killed, next] = [machine(), machine(), machine()];
+    const [killed, next] = [machine(), machine()];
     const shard = (cwd: string, index: number, own: NodeJS.ProcessEnv, isKilled = false) =>
       job(cwd, manifest.shardCommand, { ...variables, ...manifest.variablesOfShard(index), ...own }, isKilled);
     const few = { SEEDS: String(shards), SEARCH_S: "1", SCENARIOS: "--from holds.ts" };
 
-    expect(await shard(finished, 0, few)).toMatchObject({ code: 0 });
     expect(await shard(killed, 1, { SCENARIOS: "--from fails.ts" }, true)).toMatchObject({
       code: null,
     });
-    for (const from of [finished, killed]) {
-      if (carried !== undefined)
-        cpSync(join(from, carried.upload), join(merging, carried.download), { recursive: true });
-    }
+    if (carried !== undefined)
+      cpSync(join(killed, carried.upload), join(merging, carried.download), { recursive: true });
     const merged = await job(merging, manifest.mergeCommand, variables);
-    expect(merged.output).toMatch(
-      /known\/mine\S+ \(new\).*shards 2 to \d+ of \d+ are missing\nreport [^\n]*\nunknown +\d+ runs of 1 shard$/ms,
-    );
-    expect(merged.code).toBe(2);
+    expect(merged.output).toMatch(/known\/mine\S+ \(new\)/);
+    expect(merged.output).toMatch(/shard-2-of-\d+\.json is unfinished: it counts as missing.*^violated/ms);
+    expect(merged.code).toBe(1);
 
     if (carried !== undefined) cpSync(join(merging, carried.save), join(next, carried.restore), { recursive: true });
     const again = await shard(next, 0, { ...few, CAMPAIGN: "second" });

@@ -98,7 +98,7 @@ describe.skipIf(lack)(`the user's surroundings${lack ? ` (${lack})` : ""}`, () =
     const written = readdirSync(out, { recursive: true, withFileTypes: true }).filter((it) => it.isFile());
     expect(written.map(({ name }) => name)).toEqual(expect.arrayContaining(["junit.xml", "report.html", "trace.json"]));
     const all = [text, ...written.map(({ parentPath, name }) => readFileSync(join(parentPath, name), "utf8"))];
-    expect(all.join("\n").match(/.{0,60}(?:example4711|sesame)/g)).toBeNull();
+    expect(all.join("\n").match(/(?:example4711|sesame).{0,60}/g)).toBeNull();
   });
 
   test("tests that fail beside a line release learn how to wait for it", () => {
