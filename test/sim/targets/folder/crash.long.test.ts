@@ -27,8 +27,8 @@ describe.skipIf(lack)(`faultline crash${lack ? ` (${lack})` : ""}`, () => {
     ["sed -i s/o/x/ a && sed -i s/l/y/ a", onlyKills, 0, /^holds/m],
     ["gzip a b", [], 1, /disk error: none found\nimpact +damaged only after a power loss: a, b$/m],
     ["echo newer >t; mv t a", [], 1, /after a disk error, a has 0 bytes .* exits with 0/],
-    ["echo new >a; true", noPowerLoss, 1, /^damage .* error: a$/m],
-    ["echo new >t && mv t a; true", noPowerLoss, 1, /^damage .* error: a \(only a false success\)$/m],
+    ["echo new >a; true", noPowerLoss, 1, /^impact .* error: a$/m],
+    ["echo new >t && mv t a; true", noPowerLoss, 1, /^impact .* error: a \(only a false success\)$/m],
     ["echo new >c; true", noPowerLoss, 1, /false-success: c, after a disk error/],
     ["echo new >/tmp/t && mv /tmp/t a", noPowerLoss, 1, /file-damaged: a, after a kill/],
     ["echo new >a", [...onlyKills, "--check", "test -s a"], 1, /after a kill, the check fails/],
@@ -115,7 +115,7 @@ describe.skipIf(lack)(`faultline crash${lack ? ` (${lack})` : ""}`, () => {
     expect(search("none", "guessed", "new")).toEqual({ status: 1, text: expect.stringMatching(/^unknown/m) });
     expect(search("proven/new-causes", "last", "new")).toEqual({
       status: 0,
-      text: expect.stringMatching(/^damage .* error: a \(accepted\)$/m),
+      text: expect.stringMatching(/^impact .* error: a \(accepted\)$/m),
     });
   });
 
@@ -134,7 +134,7 @@ describe.skipIf(lack)(`faultline crash${lack ? ` (${lack})` : ""}`, () => {
     ["echo n >~/.started; sed -i s/o/x/ a", noPowerLoss, 1, /^doubt +~\/\.started is not new/m],
     ["cp a ~/.cache/a; cp a /tmp/copy-of-a; echo n >a", onlyKills, 1, /file-damaged: a, after a kill/],
     ["cd; x=$(cat .toolrc); echo n $x >t && mv t .toolrc", noPowerLoss, 1, /file-damaged: ~\/\.toolrc, after a disk/],
-    ["for f in a ~/.toolrc b c; do echo n >$f; done", onlyKills, 1, /^damage .* error: a, b, c, ~\/\.toolrc$/m],
+    ["for f in a ~/.toolrc b c; do echo n >$f; done", onlyKills, 1, /^impact .* error: a, b, c, ~\/\.toolrc$/m],
     ["echo n >a", ["--read-only", "a"], 2, /cannot change a path of --read-only/],
   ])("in the home: %s with %j", (script, flags, status, shows) => {
     const home = temporaryFolder(homeFiles);
