@@ -10,7 +10,7 @@ interface FailureDetails {
   readonly cause: unknown;
 }
 
-/** The program threw, or a check did not hold. `cause` is the program's own error. */
+/** The program threw, or a check did not hold. `cause` is the program's own error, if there is one. */
 export class SimulationFailure extends Error {
   override readonly name = "SimulationFailure";
   /** Private, because test runners print all public fields after the message. */

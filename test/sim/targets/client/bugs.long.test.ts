@@ -4,14 +4,14 @@
 import { describe, expect, test } from "vitest";
 import { simulate } from "../../../../sim.ts";
 import { examples } from "./bugs/index.ts";
-import { failureOf, stepsOf } from "./kit.ts";
+import { failureOf, headlineOf, stepsOf } from "./kit.ts";
 
 describe.each(Object.entries(examples))("%s", (_name, { error, options, program }) => {
   const all = { ...options, seeds: 100, faults: "all" } as const;
 
   test("is caught, and explained by at most ten steps with its error", async () => {
     const failure = await failureOf(all, program(false));
-    expect(failure.message).toMatch(error);
+    expect(headlineOf(failure)).toMatch(error);
     expect(stepsOf(failure).length).toBeLessThan(10);
   });
 

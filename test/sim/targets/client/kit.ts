@@ -39,9 +39,12 @@ export async function failureOf(options: SimulateOptions, program: Program): Pro
   throw new Error("no seed failed");
 }
 
+/** The first line of the message, without its label. */
+export const headlineOf = ({ message }: Error): string | undefined => /^failure {2}(.*)/.exec(message)?.[1];
+
 /** The faults and operations in the message. */
 export const stepsOf = ({ message }: Error): readonly string[] =>
-  message.match(/(?<=^ +[\d.]+ s {2})(?:fault|call|watch|lease|event).*/gm) ?? [];
+  message.match(/(?<=^ +[\d.]+ s [ >])(?:fault|call|watch|lease|event).*/gm) ?? [];
 
 interface Method<In, Out> {
   readonly parent: { readonly typeName: string };

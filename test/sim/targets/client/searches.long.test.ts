@@ -9,10 +9,11 @@ import { simulate } from "../../../../sim.ts";
 import { lostJob } from "./bugs/lost-job.ts";
 import { cache } from "./cache.ts";
 import { election, StaleLeader } from "./election.ts";
-import { failureOf, stepsOf } from "./kit.ts";
+import { failureOf, headlineOf, stepsOf } from "./kit.ts";
 
 test("an election without a fence is caught (and explained)", async () => {
-  const options = { seeds: 100, faults: ["partitions", "crashes", "pause"] } as const;
+  // The rule would first find a stale write whose reply the program never gets, and so cannot check.
+  const options = { seeds: 100, faults: ["partitions", "crashes", "pause"], ignore: ["unfenced-write"] } as const;
   const failure = await failureOf(options, election({ isFenced: false }));
   const { message, seed, faults, report = "" } = failure;
   expect(failure.cause).toBeInstanceOf(StaleLeader);
@@ -27,15 +28,17 @@ test("an election without a fence is caught (and explained)", async () => {
   expect(readFileSync(report, "utf8")).toContain("has expired, which deleted");
   expect(() => readPlan(dirname(report))).toThrow("needs its program");
 
-  const kept = { seeds: [seed], faults, shrink: false };
-  expect(stepsOf(await failureOf(kept, election({ isFenced: false })))).toEqual(stepsOf(failure));
+  // Only a failure that was shrunk names the lines of its calls.
+  const steps = stepsOf(failure).map((step) => step.replace(/ · in election\.ts:\d+$/, ""));
+  const kept = { ...options, seeds: [seed], faults, shrink: false };
+  expect(stepsOf(await failureOf(kept, election({ isFenced: false })))).toEqual(steps);
   const [fenced] = await simulate(kept, election({ isFenced: true }));
   expect(fenced?.result, "leaders").toBeGreaterThan(1);
 
   vi.stubEnv("FAULTLINE_SEED", /FAULTLINE_SEED=(\S+)/.exec(message)?.[1]);
   onTestFinished(() => void vi.unstubAllEnvs());
   const program = vi.fn(election({ isFenced: false }));
-  expect(stepsOf(await failureOf(options, program))).toEqual(stepsOf(failure));
+  expect(stepsOf(await failureOf(options, program))).toEqual(steps);
   expect(program).toHaveBeenCalledOnce();
 });
 
@@ -51,7 +54,7 @@ test("a cache that misses a compacted watch is caught, and one that reloads surv
 
 test("a queue that loses a job is caught and explained, and its repair survives the same faults", async () => {
   const failure = await failureOf({ ...lostJob.options, seeds: 100, faults: "all" }, lostJob.program(false));
-  expect(failure.message).toMatch(lostJob.error);
+  expect(headlineOf(failure)).toMatch(lostJob.error);
   expect(stepsOf(failure)).toContainEqual(expect.stringContaining("is killed"));
   expect(stepsOf(failure).length).toBeLessThan(10);
   await simulate({ ...lostJob.options, seeds: [failure.seed], faults: failure.faults }, lostJob.program(true));

@@ -4,7 +4,7 @@
 import type { Program, SimulateOptions } from "../../../../../sim.ts";
 
 export interface Example {
-  /** The first line of the failure. */
+  /** The first line of the failure, without its label. */
   readonly error: RegExp;
   readonly options?: SimulateOptions;
   readonly program: (isRepaired: boolean) => Program;
