@@ -30,7 +30,7 @@ export class SmallCluster {
   readonly messages: Messages;
   readonly memberStates: SmallMemberStates;
   readonly histories: PathHistories;
-  /** Number of renamings of the members that count as one state. */
+  /** The most renamings of the members that count as one state. */
   readonly renamingCount: number;
   readonly fingerprint: Fingerprint;
   /** The state after the last step; the next step overwrites it. */
@@ -54,13 +54,11 @@ export class SmallCluster {
     this.#historyAt = scenario.members + 1;
     this.#messagesAt = scenario.members + 2;
     const all = renamings(scenario.members);
-    // Members that ask others are not interchangeable, because they ask in id order.
-    const folded = scenario.asksOthers ? all.slice(0, 1) : all;
-    this.renamingCount = folded.length;
+    this.renamingCount = all.length;
     const canonicalForm = new CanonicalForm(scenario);
-    this.messages = new Messages(canonicalForm, folded);
-    this.memberStates = new SmallMemberStates({ scenario, canonicalForm, renamings: folded, messages: this.messages });
-    this.histories = new PathHistories(this.memberStates, folded);
+    this.messages = new Messages(canonicalForm, all);
+    this.memberStates = new SmallMemberStates({ scenario, canonicalForm, renamings: all, messages: this.messages });
+    this.histories = new PathHistories(this.memberStates, all);
     this.#codebook = new Codebook(this.messages);
     this.#inFlight = new InFlightMessages(this.messages, scenario.links);
     this.#rules = new Rules({ memberStates: this.memberStates, histories: this.histories, members: scenario.members });
@@ -70,7 +68,8 @@ export class SmallCluster {
       messages: this.messages.numbering,
       inFlight: this.#inFlight,
       members: scenario.members,
-      renamings: folded,
+      renamings: all,
+      mayRename: (spent) => this.#mayRename(spent),
     });
     this.#checksQuorum = configOf(scenario).checkQuorum;
   }
@@ -152,6 +151,17 @@ export class SmallCluster {
   /** Numbers of the messages in flight. */
   inFlight(state: Row): readonly number[] {
     return Array.from(state.cells.subarray(this.#messagesAt, state.length));
+  }
+
+  /**
+   * Whether the members are interchangeable on every path that has used these budgets. Only the tick of a leader depends
+   * on the order of ids: it selects whose entries the next heartbeats report. That matters only to members that ask.
+   */
+  #mayRename(spent: number): boolean {
+    const { asksOthers, budgets } = this.scenario;
+    if (!asksOthers) return true;
+    if (used(spent, "heartbeats") < budgets.heartbeats) return false;
+    return !this.#checksQuorum || used(spent, "timeouts") === budgets.timeouts;
   }
 
   /** Lets member 1 become leader and delivers all messages, oldest first. None of this uses budgets. */

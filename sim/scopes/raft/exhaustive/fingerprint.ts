@@ -2,9 +2,9 @@
  * Computes a 64-bit hash of a cluster state, in two halves. It is the sum of the hashes of the parts. Messages on an
  * ordered link are chained first, oldest first, because their order matters.
  *
- * States that differ only in the names of members have the same fingerprint. Members are sorted by rank, which is a
- * number that depends on a member's state but on no names. The fingerprint is the smallest hash over all renamings that
- * sort the members in this way. Only members with equal ranks need to be tried in every order.
+ * Where members are interchangeable, states that differ only in their names have the same fingerprint. Members are sorted
+ * by rank, which is a number that depends on a member's state but on no names. The fingerprint is the smallest hash over
+ * all renamings that sort the members in this way. Only members with equal ranks need to be tried in every order.
  */
 import type { Renaming } from "./canonical-form.ts";
 import type { InFlightMessages, Row } from "./in-flight-messages.ts";
@@ -19,7 +19,12 @@ interface Parts {
   readonly inFlight: InFlightMessages;
   readonly members: number;
   readonly renamings: readonly Renaming[];
+  /** Whether the members are interchangeable in a state with these used budgets. */
+  readonly mayRename: (spent: number) => boolean;
 }
+
+/** The position of the renaming that changes nothing. */
+const unrenamed: readonly number[] = [0];
 
 export class Fingerprint {
   readonly #parts: Parts;
@@ -37,7 +42,8 @@ export class Fingerprint {
 
   /** Cells of a state: its members, the used budgets, the path's history, the messages in flight. */
   compute(state: Row): void {
-    const sorting = this.#sortingOf(state);
+    const { members, mayRename } = this.#parts;
+    const sorting = mayRename(state.cells[members] as number) ? this.#sortingOf(state) : unrenamed;
     for (let at = 0; at < sorting.length; at++) {
       this.#sum(state, sorting[at] as number);
       const isLeast = this.#sumLow < this.low || (this.#sumLow === this.low && this.#sumHigh < this.high);
@@ -100,10 +106,8 @@ export class Fingerprint {
     if (known !== undefined) return known;
     const ranks = Array.from({ length: this.#parts.members }, (_none, slot) => this.#rankAt(state, slot));
     const sorting = this.#parts.renamings.flatMap((renaming, position) => (sorts(renaming, ranks) ? [position] : []));
-    // When members are not interchangeable, the only renaming is the one that changes nothing.
-    const all = this.#parts.renamings.length === 1 ? [0] : sorting;
-    this.#sorting.set(order, all);
-    return all;
+    this.#sorting.set(order, sorting);
+    return sorting;
   }
 
   #rankAt(state: Row, slot: number): number {

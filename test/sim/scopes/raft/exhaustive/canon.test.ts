@@ -13,8 +13,6 @@ import {
 import { type Choice, SmallMember } from "../../../../../sim/scopes/raft/exhaustive/small-member.ts";
 import { sourceFiles } from "../../../../tidy/sources.ts";
 
-const folded = smallScenarios.filter(({ asksOthers }) => !asksOthers);
-
 /** Two clusters with the same events, but at different members. */
 class Twins {
   readonly #canonicalForm: CanonicalForm;
@@ -61,15 +59,19 @@ class Twins {
   #choiceAt(member: SmallMember): Choice | undefined {
     const value = this.#random.below(7);
     if (member.hasPendingWrites && value < 4) return { type: "persist" };
+    const { asksOthers, budgets } = this.#scenario;
     if (member.raft.role === "leader") {
+      // Where members ask others, states are renamed only when no leader can tick any more.
+      if (asksOthers && (value === 2 || value === 6)) return undefined;
       if (value === 0 && this.#names < 15) return { type: "write", write: this.#names++ };
       if (value === 1 && this.#names < 15) return { type: "read", read: this.#names++ };
       if (value === 2) return { type: "heartbeat" };
-      if (value === 3 && this.#scenario.budgets.transfers > 0) {
+      if (value === 3 && budgets.transfers > 0) {
         return { type: "transfer", to: memberIdOf(BigInt(1 + this.#random.below(this.#members.length))) };
       }
     }
-    if (value === 5 && this.#scenario.budgets.crashes > 0) return { type: "crash" };
+    if (value === 5 && budgets.crashes > 0) return { type: "crash" };
+    if (value === 5 && budgets.wipes > 0) return { type: "wipe" };
     return value === 6 ? { type: "timeout" } : undefined;
   }
 
@@ -87,7 +89,7 @@ class Twins {
   }
 }
 
-test.each(folded)(
+test.each(smallScenarios)(
   "members of $name behave alike under all renamings, so renamed states may count as one",
   (scenario) => {
     const all = renamings(scenario.members);

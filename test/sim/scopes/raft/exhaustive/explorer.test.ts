@@ -161,6 +161,17 @@ describe("the fingerprint of a state", () => {
     expect(fingerprintOf(cluster, one)).toBe(fingerprintOf(cluster, other));
   });
 
+  test.each([
+    { name: "as-configured", budgets: { timeouts: 1 }, isOne: true },
+    { name: "as-configured", budgets: { timeouts: 2 }, isOne: false },
+    { name: "as-configured", budgets: { timeouts: 1, heartbeats: 1 }, isOne: false },
+    { name: "emptied-disk", budgets: { timeouts: 2 }, isOne: true },
+  ])("members that ask others are renamed only if no leader can tick: $name, $budgets", ({ name, budgets, isOne }) => {
+    const cluster = new SmallCluster({ ...named(name), budgets: { ...noBudgets, ...budgets } });
+    const [one, other] = [2, 3].map((member) => fingerprintOf(cluster, reached(cluster, [member])));
+    expect(one === other).toBe(isOne);
+  });
+
   test("the order of messages on a link matters only on ordered links", () => {
     const isOne = (links: "ordered" | "any"): boolean => {
       const cluster = new SmallCluster({ ...scenario, links });
