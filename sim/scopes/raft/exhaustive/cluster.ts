@@ -197,6 +197,10 @@ export class SmallCluster {
    */
   #check(next: Row, step: Move, from: SmallMemberState, transition: Transition): BrokenRule | undefined {
     const { to } = transition;
+    if (from.recoveryStatus === "checking" && to.recoveryStatus === "normal" && this.#mustNoticeLoss(next)) {
+      const text = `member ${step.slot + 1} does not recover, although the others know that its disk was not empty`;
+      return { rule: "loss-unnoticed", text };
+    }
     if (to.log !== from.log) {
       const unmatched = this.#rules.unmatched(next, step.slot);
       if (unmatched !== undefined) return unmatched;
@@ -211,6 +215,12 @@ export class SmallCluster {
     // When disks may be wiped, entries may be on fewer disks until they are recovered from other members.
     if (incomplete !== undefined || this.scenario.budgets.wipes > 0) return incomplete;
     return this.#rules.undurable(next, { before, after: after.number });
+  }
+
+  /** Whether the only restart so far has emptied a disk. All others remembered its member then, and still do. */
+  #mustNoticeLoss(state: Row): boolean {
+    const spent = state.cells[this.#budgetAt] as number;
+    return used(spent, "wipes") === 1 && used(spent, "crashes") === 0;
   }
 
   /** Updates the messages in flight, without obsolete ones. */

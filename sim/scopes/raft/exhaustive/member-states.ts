@@ -28,6 +28,7 @@ export interface SmallMemberState {
   readonly number: number;
   readonly slot: number;
   readonly role: Role;
+  readonly recoveryStatus: SmallMember["raft"]["recoveryStatus"];
   readonly term: number;
   readonly votedFor: bigint | undefined;
   readonly commitIndex: number;
@@ -191,6 +192,7 @@ export class SmallMemberStates {
       number,
       slot: Number(id) - 1,
       role: raft.role,
+      recoveryStatus: raft.recoveryStatus,
       term: raft.term,
       votedFor: raft.votedFor,
       commitIndex: raft.commitIndex,

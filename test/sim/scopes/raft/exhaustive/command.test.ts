@@ -98,6 +98,13 @@ describe("faultline bugs --by exhaustive", () => {
     expect(readFileSync(join(folder, "bugs.md"), "utf8")).toContain("two-leaders in `votes-and-crashes`, 9 steps");
   });
 
+  test("finds a member that misses the loss of its disk, although it still elects no incomplete log", async () => {
+    expect(
+      await run(["bugs", "forgotten-promises-go-unnoticed", "--by", "exhaustive", "--json", "--out", folder]),
+    ).toBe(0);
+    expect(jsonLines()).toMatchObject([{ exhaustive: { scenario: "emptied-disk", rule: "loss-unnoticed" } }]);
+  });
+
   test("refuses an unknown kind of search, and a bug without a small scenario", async () => {
     expect(await run(["bugs", "longer-log-wins", "--by", "luck"])).toBe(2);
     expect(await run(["bugs", "more-is-false-on-a-full-page", "--by", "exhaustive"])).toBe(2);
