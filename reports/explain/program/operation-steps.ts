@@ -44,8 +44,8 @@ export function operationSteps(run: RunResult, endedMs: number): StoryStep[] {
   const steps = [
     ...all.filter(({ call }) => evidence.includes(call.id)).map(stepOf),
     ...compacted.slice(-2),
-    ...lateWatchSteps(run, own, entries),
-    ...expirySteps(run, own, entries, endedMs),
+    ...lateWatchSteps(run, own, entries, stepOf),
+    ...expirySteps(run, own, entries, endedMs, stepOf),
     ...broken,
     ...deliveries
       .filter(({ isWithConfirmation }) => isWithConfirmation)
@@ -168,9 +168,15 @@ function deliveriesOf({ history }: RunResult, endedMs: number) {
 }
 
 type Entries = CheckContext["log"]["entries"];
+type StepOf = (pair: OperationPair) => StoryStep;
 
 /** The last watch without a revision that began after a change which its client had not read, with that read and that write. */
-function lateWatchSteps({ history }: RunResult, pairs: readonly OperationPair[], entries: Entries): StoryStep[] {
+function lateWatchSteps(
+  { history }: RunResult,
+  pairs: readonly OperationPair[],
+  entries: Entries,
+  stepOf: StepOf,
+): StoryStep[] {
   const opens = history.filter((event) => event.type === "watchOpen").filter(({ startRevision }) => !startRevision);
   const creations = history.filter((event) => event.type === "watchReply").filter(({ created }) => created);
   for (const open of opens.toReversed()) {
@@ -193,7 +199,7 @@ function lateWatchSteps({ history }: RunResult, pairs: readonly OperationPair[],
     if (missed === undefined) continue;
     const text = `${caller}: ${watchText(open)} → begins after revision ${created.revision}, but its read had revision ${revision}`;
     const calls = pairs.filter((pair) => pair === read || pair.call.id === missed.op?.id);
-    return [{ atMs: created.atMs, kind: "watch", text, watch }, ...calls.map((pair) => callStep(pair))];
+    return [{ atMs: created.atMs, kind: "watch", text, watch }, ...calls.map(stepOf)];
   }
   return [];
 }
@@ -204,6 +210,7 @@ function expirySteps(
   pairs: readonly OperationPair[],
   entries: Entries,
   endedMs: number,
+  stepOf: StepOf,
 ): StoryStep[] {
   const replies = history.filter((event) => event.type === "watchReply" || event.type === "return");
   const seen = replies.flatMap((event) => ("revision" in event && event.atMs <= endedMs ? [event] : []));
@@ -219,7 +226,7 @@ function expirySteps(
   const atMs = pairs.find(({ returned }) => returned === first)?.call.atMs ?? first.atMs;
   const keys = `${quoteBytes(change.key)}${others.length === 0 ? "" : ` and ${others.length} more`}`;
   const text = `lease ${expiry.endedLease} has expired, which deleted ${keys} · revision ${expiry.revision}`;
-  return [{ atMs, kind: "lease", text }, ...writes.map((pair) => callStep(pair))];
+  return [{ atMs, kind: "lease", text }, ...writes.map(stepOf)];
 }
 
 function firstOfEach<Item>(items: readonly Item[], keyOf: (item: Item) => unknown): Item[] {

@@ -99,3 +99,21 @@ test("the next write that takes effect after such a call is a step too", () => {
   ]);
   expect(textsOf(history).join("\n")).toContain('put "k" = "8"');
 });
+
+test("such a call is one step, also if its lease expires", () => {
+  const lost = { id: 9, client: 9, atMs: 0 };
+  const grant = { op: "leaseGrant", lease: "7", ttlSeconds: 1 } as const;
+  const history = ofProgram([
+    ...new Recorder().call(1, grant).ok(1, 1, grant).events,
+    { type: "call", ...lost, member: "n1", operation: { op: "put", key: "k", value: "9", lease: "7" } },
+    { type: "return", ...lost, outcome: "unknown", error: "connection lost" },
+    ...new Recorder()
+      .get(2, "k", 2, { ...kv("k", "9", 2), lease: "7" })
+      .at(5_000)
+      .get(3, "k", 3).events,
+  ]);
+  expect(textsOf(history).filter((text) => /put|expired/.test(text))).toEqual([
+    expect.stringContaining("has expired"),
+    expect.stringContaining("but it took effect at revision 2"),
+  ]);
+});
