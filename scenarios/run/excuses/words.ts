@@ -17,7 +17,7 @@ const ends = /EOF(?:Error|Exception)|UnexpectedEof|\bEOF$/gi;
 const timeouts = /(?<!connection )timed out|\bTimeout(?:Error|Exception)|deadline exceeded/gi;
 /** What tools and scripts print for a connection. */
 const ofTools =
-  /Connect\w*(?:Error|Exception)|Timeout(?:Error|Exception)|(?:could not|couldn't|cannot) connect|closed (?:the )?connection|empty reply|fetch failed|SSL[ _](?:ERROR_)?SYSCALL|unexpected eof while reading|EOF occurred in violation|terminated the handshake|socket disconnected|TLS connection was non-properly|transfer closed with|(?<!disk )I\/O error/i;
+  /Connect\w*(?:Error|Exception)|Timeout(?:Error|Exception)|(?:could not|couldn't|cannot) connect|closed (?:the )?connection|empty reply|wget: error getting response|fetch failed|SSL[ _](?:ERROR_)?SYSCALL|unexpected eof while reading|EOF occurred in violation|terminated the handshake|socket disconnected|TLS connection was non-properly|transfer closed with|(?<!disk )I\/O error/i;
 
 /** @param texts the message of an error, and those of the errors that it wraps */
 export function claimOf(texts: readonly string[]): Claim | undefined {

@@ -313,6 +313,8 @@ test.each([
   ["/a=503", "curl: (22) returned error: 503\nFAIL: the stock is empty", "holds"],
   ["/a=503", "assert 503 == 200", "holds"],
   ["/a=reset", "read: connection reset by peer", "holds"],
+  ["/a=reset", "wget: error getting response", "holds"],
+  ["/a=reset", "error getting response: no such order", "unknown"],
   ["get=reset", "ConnectionError: Connection reset by peer", "holds"],
   ["get=reset", "connection reset by peer\ngot 0, want 5", "unknown"],
   ["get=reset", "assert 404 == 200", "unknown"],
