@@ -22,7 +22,7 @@ export function serve({ apply, calls }) {
   const linesOf = (updates) => updates.map((update) => `${JSON.stringify([update])}\n`).join("");
   for (const line of fs.existsSync(path) ? fs.readFileSync(path, "utf8").split("\n").slice(0, -1) : []) {
     // A power loss can tear the last write.
-    if (!/^\["[ -~]*"\]$/.test(line)) break;
+    if (!/^\["[^\p{Cc}\uFFFD]*"\]$/u.test(line)) break;
     learn(JSON.parse(line)[0]);
   }
   const file = fs.openSync(`${path}.new`, "w");
