@@ -30,6 +30,7 @@ const examples: readonly PlannedFault[] = [
   now.lagConnections("n1"),
   now.links({ minDelayMs: 1, maxDelayMs: 3, lossPpm: 0, duplicatePpm: 0, reorderPpm: 0 }),
   now.clockJump("n1", 500),
+  now.wrongClock("n1", 60_000),
   now.clockDrift("n1", 1_000),
   now.slowDisk("n1", 20),
   now.slowFile("n1", { byMs: 20 }),

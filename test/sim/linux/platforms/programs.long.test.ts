@@ -65,7 +65,7 @@ for it in list(sys.modules.values()): print(getattr(it, "__file__", ""), getattr
 
 test("the store file of Redis loses writes without a sync", async () => {
   const plan = await shortPlan("redis:appendfsync=no", [at(300).powerLoss("n1"), at(350).restart("n1")]);
-  expect(await replayed(plan)).toMatch(/^exit code 1\n.*violated (?:linearizable|durab)/s);
+  expect(await replayed(plan)).toMatch(/^exit code 1\n.*violates (?:linearizable|durable) /s);
 });
 
 test("the store file of PostgreSQL holds", async ({ skip }) => {
