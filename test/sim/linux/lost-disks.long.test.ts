@@ -63,6 +63,8 @@ test("stale-snapshot-restored catches a member that fails to notice its old disk
 test("a member that takes a copy for its own files loses writes of which no running peer knows", async () => {
   const faults = [
     ...[at(200).isolate("n1"), at(300).copyDisk("n2", "old")],
+    // Within one boot, a record in the machine's memory would also reveal the old disk.
+    at(2_500).powerLoss("n2"),
     ...[at(2_500).kill("n3"), at(2_501).restoreDisk("old"), at(2_502).healNetwork(), at(2_510).restart("n2")],
   ];
   const run = () => runPuts({ faults, phases: { safetyMs: 7_000, progressBoundMs: 10_000, settleMs: 500 } });

@@ -119,7 +119,10 @@ function expectOutcome(cell: Cell, outcome: Outcome): void {
   const errors = findingsIn(outcome).filter((it) => checksOfErrors.includes(it.check));
   const details = outcome.checks.flatMap((it) => (it.verdict === "holds" ? [] : it.detail)).join("; ");
   if (cell.world === "sim") expect(outcome.untested?.filter(({ kind }) => kind === "doubt")).toEqual([]);
-  if (check === undefined) expect(outcome.verdict, details).toBe("holds");
+  // These two report the end of their input, as for a torn file. Only the simulator sees which of the two has ended.
+  if (check === undefined && cell.world === "drill" && ["Rust", "Java"].includes(cell.language)) {
+    expect([outcome.verdict, details]).toEqual(["unknown", expect.stringContaining("a drill cannot see whether")]);
+  } else if (check === undefined) expect(outcome.verdict, details).toBe("holds");
   else if (lacksStack && cell.language === "C" && cell.place === "child") {
     expect(outcome.untested).toContainEqual(expect.objectContaining({ name: expect.stringContaining("child") }));
   } else if (lacksStack) expect(errors, details).toMatchObject([{ check, isVague: true }]);
@@ -143,7 +146,7 @@ export function testMatrix({
   const options = { timeout: buildMsMax };
   afterAll(() => servers.close());
   for (const cell of cells) {
-    test(`${nameOf(cell)}: ${checkOf(cell) ?? "holds"}`, options, async (context) => {
+    test(`${nameOf(cell)}: ${checkOf(cell) ?? "no violation"}`, options, async (context) => {
       expectOutcome(cell, await servers.run(cell, context));
     });
   }
