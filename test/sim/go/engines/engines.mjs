@@ -12,9 +12,12 @@ async function ask(socket, line) {
   if (socket.closed) throw new Error("the connection is closed");
   socket.write(`${line}\n`);
   return new Promise((resolve, reject) => {
-    socket.once("close", reject).once("data", (answer) => {
-      socket.off("close", reject);
-      resolve(String(answer).trim() || undefined);
+    let answer = "";
+    socket.once("close", reject).on("data", function take(part) {
+      answer += part;
+      if (!answer.endsWith("\n")) return;
+      socket.off("close", reject).off("data", take);
+      resolve(answer.trim() || undefined);
     });
   });
 }
@@ -27,7 +30,7 @@ export default store({
   failoverMs: 200,
   start: ({ host, ports, directory }) => ["engines", engine, writes, `${host}:${ports.client}`, directory],
   async connect({ host, ports }) {
-    const socket = connect(ports.client, host);
+    const socket = connect(ports.client, host).setEncoding("utf8");
     await once(socket, "connect");
     return socket;
   },

@@ -40,8 +40,13 @@ func main() {
 
 func serve(store engine, connection net.Conn) {
 	defer connection.Close()
-	for lines := bufio.NewScanner(connection); lines.Scan(); {
-		fmt.Fprintln(connection, answer(store, strings.Fields(lines.Text())))
+	for lines := bufio.NewReader(connection); ; {
+		// A connection can end in the middle of a line, which is then no request.
+		line, err := lines.ReadString('\n')
+		if err != nil {
+			return
+		}
+		fmt.Fprintln(connection, answer(store, strings.Fields(line)))
 	}
 }
 
