@@ -161,8 +161,8 @@ describe.skipIf(noGo)(`with Go${noGo ? ` (${noGo})` : ""}`, { timeout: buildMsMa
     const noisy = await runIn(folder, [], folder, "-run", "Noisy");
     expect(noisy).toMatchObject({ code: 0, stdout: expect.not.stringContaining("TestInner") });
     for (const flags of [[], ["-v"]]) {
-      const { code, stderr } = await runIn(folder, [], folder, ...flags);
-      expect(stderr).toContain("TestBad failed in instance 1: bad_test.go:3: wrong\ufffd");
+      const { code, stdout } = await runIn(folder, [], folder, ...flags);
+      expect(stdout).toContain("TestBad failed in instance 1: bad_test.go:3: wrong\ufffd");
       expect(code).toBe(1);
     }
     const misplaced = await runIn(folder, [], "-run", "Bad", folder);

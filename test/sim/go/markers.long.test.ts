@@ -65,7 +65,7 @@ describe.skipIf(noGo)(`with Go${noGo ? ` (${noGo})` : ""}`, { timeout: buildMsMa
 
   test("the faults of a seed go on in a later test", async () => {
     const { code, stdout } = await runWith(
-      "--seeds 5 --faults lostReplies --faults-s 60 --no-shrink",
+      "--seeds 5 --faults lostReply --faults-s 60 --no-shrink",
       ".",
       "-run",
       "Later",
