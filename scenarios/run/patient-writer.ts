@@ -34,8 +34,13 @@ export function patientWriterOf(world: WriterWorld): (withoutProgressMs: number)
 /** The time after the healing at which it begins. Infinite if the plan has such a client itself. */
 function patientWriterAfterMs(world: WriterWorld): number {
   const { safetyMs, progressBoundMs } = world.plan.phases;
+  // A sound etcd may refuse a put with a lease, and a transaction may write nothing.
+  const mustSucceed = (operation: PlannedOperation): boolean =>
+    world.progressWrite === undefined
+      ? operation.op === "put" && operation.lease === undefined
+      : provesProgress(operation);
   const isLateWrite = ({ atMs, operation }: PlannedCall): boolean =>
-    atMs >= safetyMs + 0.75 * progressBoundMs && provesProgress(operation);
+    atMs >= safetyMs + 0.75 * progressBoundMs && mustSucceed(operation);
   const isPatient = ({ failover, timeoutMs, calls }: PlannedClient): boolean =>
     failover && timeoutMs >= timeoutMsOf(world) && calls.some(isLateWrite);
   return world.plan.clients.some(isPatient) ? Number.POSITIVE_INFINITY : Math.min(5_000, progressBoundMs / 4);

@@ -32,8 +32,8 @@ test.each(["map", "siblings", "text"])("the correct %s holds in a search", (type
 
 test.each([
   ["type=map,flaw=no-resync", /violates convergence \(replicas-differ\)/],
-  ["type=map,flaw=no-sync", /violates convergence \(lost-write\).* fault .*power/s],
-  ["type=map,flaw=wall-clock", /violates convergence \(lost-write\).* fault .*clock/s],
+  ["type=map,flaw=no-sync", /violates convergence \(lost-write\).* fault [^\n]*power/s],
+  ["type=map,flaw=wall-clock", /violates convergence \(lost-write\).* fault [^\n]*clock/s],
   ["type=text,flaw=no-resync", /violates conditions \(nodes-disagree\)/],
 ])("a search finds %s", async (settings, pattern) => {
   expect(await failureOf("store-faults", settings, 30)).toMatch(pattern);

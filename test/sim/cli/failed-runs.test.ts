@@ -15,12 +15,12 @@ import { run } from "../../kit/run-command.ts";
 import { temporaryFolder } from "../../kit/temporary-folder.ts";
 import { quietPlan } from "../scopes/cluster/quiet-plan.ts";
 
-/** The lease does not exist, so no write succeeds after healing. The last seed has the fewest calls. */
+/** Each write is too large for the members, so none succeeds after healing. The last seed has the fewest calls. */
 function stalledRun(seed: number) {
-  const operation = { op: "put", key: "a", value: "v", lease: "9" } as const;
+  const operation = { op: "put", key: "a", value: "v" } as const;
   const calls = Array.from({ length: 8 - seed }, (_, id) => ({ id: id + 1, atMs: 200 + 100 * id, operation }));
   return scopes.cluster.run({
-    ...quietPlan([at(50).pause("n3")]),
+    ...quietPlan([at(50).pause("n3")], { requestBytesMax: 1 }),
     seed,
     clients: [{ client: 1, home: 0, timeoutMs: 2_000, failover: false, calls }],
     phases: { safetyMs: 100, progressBoundMs: 2_000, settleMs: 100 },

@@ -71,17 +71,20 @@ test("shrinking keeps the copy of a disk that a remaining fault restores, so tha
   expect(namesOf(smallest)).toEqual(["copyDisk", "restoreDisk"]);
 });
 
-test("a plan whose few writes fail, as after shrinking, shows no lack of progress in a sound cluster", () => {
-  // The lease does not exist, so the put fails.
-  const calls = [{ id: 1, atMs: 200, operation: { op: "put", key: "a", value: "v", lease: "9" } }] as const;
-  const { checks } = runPlan({
-    ...quietPlan([]),
-    clients: [{ client: 1, home: 0, timeoutMs: 2_000, failover: false, calls }],
-    phases: { safetyMs: 100, progressBoundMs: 4_000, settleMs: 100 },
-    checks: ["progress"],
-  });
-  expect(checks).toContainEqual(expect.objectContaining({ name: "progress", verdict: "holds", judged: 2 }));
-});
+test.each([200, 3_200])(
+  "a plan whose only write fails at %i ms shows no lack of progress in a sound cluster",
+  (atMs) => {
+    // The lease does not exist, so the put fails.
+    const calls = [{ id: 1, atMs, operation: { op: "put", key: "a", value: "v", lease: "9" } }] as const;
+    const { checks } = runPlan({
+      ...quietPlan([]),
+      clients: [{ client: 1, home: 0, timeoutMs: 60_000, failover: true, calls }],
+      phases: { safetyMs: 100, progressBoundMs: 4_000, settleMs: 100 },
+      checks: ["progress"],
+    });
+    expect(checks).toContainEqual(expect.objectContaining({ name: "progress", verdict: "holds" }));
+  },
+);
 
 test("a failure that needs a snapshot shrinks to few calls, because the threshold is lowered with them", () => {
   const fails = ({ members, clients }: Plan): boolean =>
