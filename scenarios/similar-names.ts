@@ -18,7 +18,7 @@ export function didYouMean(name: string, known: readonly string[], otherwise: st
   return similar.length === 0 ? otherwise : `did you mean ${similar.join(" or ")}?`;
 }
 
-/** Allows no edit in three letters, and one in four. More would give an unrelated word, such as `put` for `get`. */
+/** A word of three letters gets no edit, and one of four gets one. More would suggest `put` for `get`. */
 const editsMax = (name: string, candidate: string): number =>
   Math.min(Math.max(2, candidate.length >> 2), Math.min(name.length, candidate.length) - 3);
 

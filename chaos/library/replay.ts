@@ -34,7 +34,7 @@ export async function replayKnown(directory: string, options: ReplayOptions): Pr
       `${directory} has no known failure; give a directory that faultline sim --known has filled, or give one plan to replayPlan`,
     );
   const runs: ReplayedRun[] = [];
-  // The run of an original can already stand for the smallest plan.
+  // An original plan has already run if it decided in place of the smallest one.
   for (const file of files) if (!runs.some(({ plan }) => plan === file)) runs.push(await replayPlan(file, options));
   return runs;
 }

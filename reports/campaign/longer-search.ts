@@ -29,7 +29,7 @@ export function withSearchLimit(argv: readonly string[], limit: readonly string[
     : [...limit, ...argv.filter((word, position) => !isLimit(word, position))];
 }
 
-/** A search looks at 150 seeds for each run. So a short one, which has under 800 runs in all shards, uses far fewer. */
+/** More seeds than a short search can use: it has under 800 runs in all shards, and looks at 150 seeds for each. */
 const seedsOfShortSearch = 1_000_000;
 
 /** The flags for runs that a short search from this seed has not made. @param range the `--seeds` that preceded it */

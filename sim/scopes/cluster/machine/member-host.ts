@@ -344,7 +344,7 @@ export class MemberHost {
       this.#failed(error);
       return;
     }
-    // An entry that was applied after the input can have changed the leader or the members that the input met.
+    // If the step also applied an entry, the leader or the members may have changed since the input was handled.
     this.#world.stepped(this, inputs, outputs, member.appliedIndex === appliedIndex ? sole : undefined);
     if (outputs.length > 0) this.#carryOut(outputs);
     this.disk.stepped();
