@@ -128,7 +128,7 @@ test.each([
 test("a command that can no longer be run after a seed has passed is no violation", async () => {
   const options = [...oneMember, "--seeds", "2", "--verbose", "--then", "mkdir first || no-such-program"];
   const { code, stdout, stderr } = await start(options, [node, "once.mjs"]).ended;
-  expect(stdout).toMatch(/^run .*\ntried .* seed 1 .* → holds\n$/);
+  expect(stdout).toMatch(/^run .*\n +faultline .* with --.*\ntried .* seed 1 .* → holds\n$/);
   expect(stderr).toContain("--then cannot be run");
   expect(code).toBe(2);
 });

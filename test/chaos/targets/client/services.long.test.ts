@@ -102,7 +102,7 @@ test.each([
   ["--setup fails", ["--setup", "echo no table; false"], once, 2, /--setup ended with exit code 1\n +\| no table/],
 ])("a run ends when %s", async (_name, options, script, code, text) => {
   const ended = await start([...oneSeed, ...options], ["sh", "-c", script]).ended;
-  expect(ended).toMatchObject({ code, stderr: expect.stringMatching(text) });
+  expect(ended).toMatchObject({ code, [code === 1 ? "stdout" : "stderr"]: expect.stringMatching(text) });
 });
 
 test("a start that fails after a seed has passed is a failure with a report, and no wrong command line", async () => {

@@ -15,10 +15,11 @@ const leader = `all=$client_n1,$client_n2,$client_n3
 
 const pauseOf = (name: string): string => `kill -STOP $(cat ${name}.pid); sleep 4; kill -CONT $(cat ${name}.pid)`;
 
+const rollingKills = `for name in n1 n2 n3; do
+  kill -KILL $(cat $name.pid); node stop $name || :; node start $name; node wait $name; done`;
+
 const procedures = Object.entries({
   "a rolling restart": rollingRestart,
-  "rolling kills without a pause": `for name in n1 n2 n3; do
-    kill -KILL $(cat $name.pid); node stop $name || :; node start $name; node wait $name; done`,
   "a kill of the leader": `${leader}; kill -KILL $(cat $leader.pid); sleep 4; node start $leader`,
   "a pause of a follower": `${leader}; [ $leader = n1 ] && other=n2 || other=n1; ${pauseOf("$other")}`,
   "a move of the leadership": `${leader}; [ $leader = n1 ] && next=$peer_n2 || next=$peer_n1
@@ -51,6 +52,15 @@ describe.for(["alone", "beside a busy loop"])("%s", (load) => {
   test.for(procedures)("%s holds", async ([, script]) => {
     const { code, stderr, failed } = await (await drill(script, { "keep-quorum": true })).ended;
     expect({ code, failed }, stderr).toEqual({ code: 0, failed: [] });
+  });
+
+  // Two kills can be 0.1 s apart. A drill that stalls for so long cannot see their order, and must say that.
+  test("rolling kills without a pause keep the quorum", async () => {
+    const { code, stderr, failed } = await (await drill(rollingKills, { "keep-quorum": true })).ended;
+    const hasStalled = load !== "alone" && stderr.includes("the drill could not see whether half of the voters");
+    expect({ code, failed }, stderr).toEqual(
+      hasStalled ? { code: 1, failed: ["procedure unknown"] } : { code: 0, failed: [] },
+    );
   });
 
   // The whole run need not hold: a paused leader can revoke renewed leases (scenarios/verdict/signature/etcd-bugs.ts).

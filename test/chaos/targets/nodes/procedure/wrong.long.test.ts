@@ -118,7 +118,7 @@ describe("a procedure", () => {
     const { code, stderr } = await (await drill(script, settings)).ended;
     expect(code, stderr).toBe(1);
     expect(stderr).toMatch(
-      /(?:violated|unknown) +procedure.*(?:n1, n2 did not answer|silent at the same time \(n1, n2;)/,
+      /^ +(?:violates procedure .*n1, n2 did not answer|procedure: .*silent at the same time \(n1, n2;)/m,
     );
   });
 
