@@ -23,7 +23,8 @@ const timerOf = ({ runtime }: Pick<Preset, "runtime">): string => `faultline-dri
 export const stateDirOf = (preset: Pick<Preset, "runtime">): string => `/run/${timerOf(preset)}`;
 /** It exists from the command `reboot` until the machine goes down. */
 export const rebootMarkOf = (preset: Preset): string => `${stateDirOf(preset)}/rebooting`;
-const owns = (preset: Preset): string => `[ -e ${stateDirOf(preset)}/run-${preset.runId} ]`;
+const ownerMarkOf = (preset: Preset): string => `${stateDirOf(preset)}/run-${preset.runId}`;
+const owns = (preset: Preset): string => `[ -e ${ownerMarkOf(preset)} ]`;
 
 /** With another locale, awk reads and prints a decimal comma. */
 export const plainLocale = "export LC_ALL=C";
@@ -33,6 +34,12 @@ export const lockedText = `another drill is using this node; wait for its end, o
 /** Succeeds if the node is armed for this run. A command that hangs must not block the repairs for ever. */
 const enter = (preset: Preset): string =>
   `${owns(preset)} && exec 9<${stateDirOf(preset)} && { flock -w ${preset.commandSeconds} 9; ${owns(preset)}; }`;
+
+/**
+ * systemd cancels a pending stop of the timer for a restart, so a heartbeat and the last repair take turns. They have a
+ * lock of their own, because a heartbeat must not wait for a long command.
+ */
+const lockTimer = (preset: Preset): string => `exec 8<${ownerMarkOf(preset)} && flock -w ${preset.commandSeconds} 8`;
 
 /** The file `boot-time` lets a repair set the clock however often it runs. */
 export const arm = (preset: Preset): string => `${owns(preset)} && exit
@@ -57,6 +64,7 @@ for repair in ${stateDirOf(preset)}/repair-*; do
   done
 done
 ${preset.runtime.hold?.undo ?? ""}
+${lockTimer(preset)}
 rm -r ${stateDirOf(preset)}
 systemctl stop ${timerOf(preset)}.timer 2>/dev/null
 exit $code`;
@@ -82,7 +90,7 @@ export const leftoversOfTimer = (preset: Preset): Leftover[] => [
 ];
 
 export const heartbeat = (preset: Preset): string =>
-  `${owns(preset)} && systemctl try-restart ${timerOf(preset)}.timer`;
+  `${owns(preset)} && ${lockTimer(preset)} && ${owns(preset)} && systemctl try-restart ${timerOf(preset)}.timer`;
 
 /** A repair as the timer has it. */
 export interface StoredRepair {

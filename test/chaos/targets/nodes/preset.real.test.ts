@@ -7,6 +7,7 @@ import { describe, expect, test } from "vitest";
 import {
   commandOn,
   faultCommandOf,
+  presetOf,
   repairCommandOf,
   runCommand,
 } from "../../../../chaos/targets/nodes/control/node-commands.ts";
@@ -15,6 +16,7 @@ import { type Damage, damageNames } from "../../../../chaos/targets/nodes/file/d
 import type { NodeFault } from "../../../../chaos/targets/nodes/file/node-fault.ts";
 import { checkNodes } from "../../../../chaos/targets/nodes/preflight.ts";
 import { preflightScript } from "../../../../chaos/targets/nodes/preset/preset.ts";
+import { heartbeat } from "../../../../chaos/targets/nodes/preset/timer.ts";
 import { tryRepairs } from "../../../../chaos/targets/nodes/repair-trial.ts";
 import type { PlannedFault } from "../../../../scenarios/plan/faults/faults.ts";
 import { at } from "../../../../scenarios/plan/faults/timeline.ts";
@@ -253,6 +255,17 @@ describe.skipIf(process.platform !== "linux")("the preset, whose scripts need Li
     expect([state(), data(), read("ran")]).toEqual([before, { member: "old" }, undefined]);
     for (const call of [/systemctl start/g, /delete table/g, /date -s/g])
       expect(read("calls")?.match(call)).toHaveLength(2);
+  });
+
+  test("a heartbeat that is under way does not start the timer again after the last repair", async () => {
+    const timer = "faultline-drill-etcd.timer";
+    const slowRestart = quirk("systemctl try-restart", `touch restarts; timeout 1 tail -f /dev/null; touch ${timer}`);
+    const { file, node, make, run, fireTimer, read } = nodeWith(slowRestart);
+    await make("arm");
+    const beating = run(heartbeat(presetOf(file, node) ?? expect.fail("no preset")));
+    await expect.poll(() => read("restarts")).toBe("");
+    await Promise.all([fireTimer(), beating]);
+    expect(read(timer)).toBeUndefined();
   });
 
   test.each<[RegExp, Files]>([
