@@ -33,6 +33,12 @@ export class Thread<Api extends Functions> {
     this.call(name, ...args).catch(() => undefined);
   }
 
+  /** Sets whether the process must wait for the end of this thread. At first it must. */
+  holdProcess(isHeld: boolean): void {
+    if (isHeld) this.#worker.ref();
+    else this.#worker.unref();
+  }
+
   async close(): Promise<void> {
     await this.#worker.terminate();
   }

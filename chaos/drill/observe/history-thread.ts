@@ -1,21 +1,32 @@
 /*
- * Applies a function to a history in a thread of its own. The history travels in small parts, because copying it at once
+ * Applies a function to a history in another thread. The history travels in small parts, because copying it at once
  * would block the caller's thread too.
  */
+import { beginSecrets, knownSecrets, type Secrets } from "../../../reports/host/secrets.ts";
 import type { HistoryEvent } from "../../../scenarios/history/history.ts";
 import type { ProgramName } from "../../cluster/programs.ts";
 import { serve, Thread } from "../../cluster/thread.ts";
 
 type History = readonly HistoryEvent[];
 type Work = (history: History, ...rest: never[]) => unknown;
+type HistoryThread = Thread<{ append(part: History): void; work(secrets: Secrets, ...rest: unknown[]): unknown }>;
 
 /** Copying so many events takes a few milliseconds. */
 const eventsPerMessage = 500;
 
+/** One thread of each program waits for the next run, because its start takes longer than the work on a short history. */
+const idleThreads = new Map<ProgramName, HistoryThread>();
+
 /** The worker's side. */
 export function serveWithHistory(work: Work): Promise<void> {
   const history: HistoryEvent[] = [];
-  return serve({ append: (part: History) => void history.push(...part), work: (...rest) => work(history, ...rest) });
+  return serve({
+    append: (part: History) => void history.push(...part),
+    work(secrets: Secrets, ...rest: never[]) {
+      beginSecrets(secrets);
+      return work(history.splice(0), ...rest);
+    },
+  });
 }
 
 /** @param signal if it aborts during the call, the call fails */
@@ -24,16 +35,21 @@ export async function callWithHistory<Served extends Work>(
   [history, ...rest]: Parameters<Served>,
   signal?: AbortSignal,
 ): Promise<Awaited<ReturnType<Served>>> {
-  const thread = new Thread<{ append(part: History): void; work(...rest: unknown[]): ReturnType<Served> }>(program);
+  const thread: HistoryThread = idleThreads.get(program) ?? new Thread(program);
+  idleThreads.delete(program);
+  thread.holdProcess(true);
   const stop = (): void => void thread.close();
   signal?.addEventListener("abort", stop);
   try {
     for (let at = 0; at < history.length; at += eventsPerMessage) {
       await thread.call("append", history.slice(at, at + eventsPerMessage));
     }
-    return await thread.call("work", ...rest);
+    const result = await thread.call("work", knownSecrets(), ...rest);
+    if (!signal?.aborted && !idleThreads.has(program)) idleThreads.set(program, thread);
+    return result as Awaited<ReturnType<Served>>;
   } finally {
     signal?.removeEventListener("abort", stop);
-    await thread.close();
+    if (idleThreads.get(program) === thread) thread.holdProcess(false);
+    else await thread.close();
   }
 }
