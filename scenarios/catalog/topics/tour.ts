@@ -27,7 +27,7 @@ const short = {
     ],
     watchers: [fromThePast, fromTheCompaction, slowReader],
   }),
-  durationMs: { sim: 4_000, real: 4_000 },
+  durationMs: { sim: 3_400, real: 3_400 },
   settleMs: 500,
   // The next fault waits until a restarted member serves, because the cluster would otherwise lose its quorum.
   awaitsRestarts: true,
@@ -60,6 +60,15 @@ export const tourScenarios: readonly Scenario[] = [
     ...short,
     ...once(({ fromMs, untilMs }) => [at(fromMs).isolate("leader"), at(untilMs).healNetwork()]),
   },
-  // A real member has no flags for the limits of appends that the simulated scenario sets. The restart needs more time.
-  { ...staleSnapshotRestored, ...short, cluster, durationMs: { sim: 5_000, real: 5_000 } },
+  {
+    ...staleSnapshotRestored,
+    ...short,
+    // A real member has no flags for the limits of appends that the simulated scenario sets.
+    cluster,
+    faults: ({ members, random }) => [
+      at(700).copyDisk(members[random.below(members.length)] ?? "", "early"),
+      at(2_300).restoreDisk("early"),
+      at(2_600).restart("all"),
+    ],
+  },
 ];
