@@ -51,7 +51,9 @@ function withLocalMembers({ nodes, systemd, docker, podman, "static-pod": pod, s
     container: `${position + 2}`,
     commands: { ...commands, ...unused },
   }));
-  return { ...others, nodes: [{ ...nodes[0], systemd, docker, podman, "static-pod": pod, sudo }, ...locals] };
+  const first = { ...nodes[0], systemd, docker, podman, "static-pod": pod, sudo };
+  // The drill cannot read the logs of the local members, so it must be told that they panic after a restore.
+  return { ...others, "on-old-data": "panics", nodes: [first, ...locals] };
 }
 
 const serverPid = async (): Promise<string> => (await on(1, "pgrep -x etcd")).trim();
