@@ -34,10 +34,10 @@ export function patientWriterOf(world: WriterWorld): (withoutProgressMs: number)
 /** The time after the healing at which it begins. Infinite if the plan has such a client itself. */
 function patientWriterAfterMs(world: WriterWorld): number {
   const { safetyMs, progressBoundMs } = world.plan.phases;
-  // A sound etcd may refuse a put with a lease, and a transaction may write nothing.
+  // A sound etcd may refuse a put that needs a lease or an earlier key, and a transaction may write nothing.
   const mustSucceed = (operation: PlannedOperation): boolean =>
     world.progressWrite === undefined
-      ? operation.op === "put" && operation.lease === undefined
+      ? operation.op === "put" && operation.lease === undefined && !operation.ignoreValue && !operation.ignoreLease
       : provesProgress(operation);
   const isLateWrite = ({ atMs, operation }: PlannedCall): boolean =>
     atMs >= safetyMs + 0.75 * progressBoundMs && mustSucceed(operation);

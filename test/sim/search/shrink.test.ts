@@ -71,11 +71,16 @@ test("shrinking keeps the copy of a disk that a remaining fault restores, so tha
   expect(namesOf(smallest)).toEqual(["copyDisk", "restoreDisk"]);
 });
 
-test.each([200, 3_200])(
-  "a plan whose only write fails at %i ms shows no lack of progress in a sound cluster",
-  (atMs) => {
-    // The lease does not exist, so the put fails.
-    const calls = [{ id: 1, atMs, operation: { op: "put", key: "a", value: "v", lease: "9" } }] as const;
+test.each([
+  [200, { value: "v", lease: "9" }],
+  [3_200, { value: "v", lease: "9" }],
+  [3_200, { value: "v", ignoreLease: true }],
+  [3_200, { value: "", ignoreValue: true }],
+] as const)(
+  "a plan whose only write fails at %i ms shows no lack of progress in a sound cluster: %j",
+  (atMs, fields) => {
+    // Neither the lease nor the key exists, so the put fails.
+    const calls = [{ id: 1, atMs, operation: { op: "put", key: "a", ...fields } }] as const;
     const { checks } = runPlan({
       ...quietPlan([]),
       clients: [{ client: 1, home: 0, timeoutMs: 60_000, failover: true, calls }],
