@@ -15,7 +15,24 @@ type HistoryThread = Thread<{ append(part: History): void; work(secrets: Secrets
 const eventsPerMessage = 500;
 
 /** One thread of each program waits for the next run, because its start takes longer than the work on a short history. */
-const idleThreads = new Map<ProgramName, HistoryThread>();
+const idleThreads = new Map<ProgramName, { readonly thread: HistoryThread; readonly expiry: NodeJS.Timeout }>();
+/** A thread keeps its heap, so it ends after a longer history. */
+const shortEventsMax = 20_000;
+/** Jest loads this module again for each test file, so the threads of earlier files must end by themselves. */
+const idleMsMax = 20_000;
+
+function takeIdle(program: ProgramName): HistoryThread | undefined {
+  const idle = idleThreads.get(program);
+  idleThreads.delete(program);
+  clearTimeout(idle?.expiry);
+  idle?.thread.holdProcess(true);
+  return idle?.thread;
+}
+
+function keepIdle(program: ProgramName, thread: HistoryThread): void {
+  thread.holdProcess(false);
+  idleThreads.set(program, { thread, expiry: setTimeout(() => void takeIdle(program)?.close(), idleMsMax).unref() });
+}
 
 /** The worker's side. */
 export function serveWithHistory(work: Work): Promise<void> {
@@ -35,9 +52,7 @@ export async function callWithHistory<Served extends Work>(
   [history, ...rest]: Parameters<Served>,
   signal?: AbortSignal,
 ): Promise<Awaited<ReturnType<Served>>> {
-  const thread: HistoryThread = idleThreads.get(program) ?? new Thread(program);
-  idleThreads.delete(program);
-  thread.holdProcess(true);
+  const thread: HistoryThread = takeIdle(program) ?? new Thread(program);
   const stop = (): void => void thread.close();
   signal?.addEventListener("abort", stop);
   try {
@@ -45,11 +60,10 @@ export async function callWithHistory<Served extends Work>(
       await thread.call("append", history.slice(at, at + eventsPerMessage));
     }
     const result = await thread.call("work", knownSecrets(), ...rest);
-    if (!signal?.aborted && !idleThreads.has(program)) idleThreads.set(program, thread);
+    if (history.length <= shortEventsMax && !signal?.aborted && !idleThreads.has(program)) keepIdle(program, thread);
     return result as Awaited<ReturnType<Served>>;
   } finally {
     signal?.removeEventListener("abort", stop);
-    if (idleThreads.get(program) === thread) thread.holdProcess(false);
-    else await thread.close();
+    if (idleThreads.get(program)?.thread !== thread) await thread.close();
   }
 }
