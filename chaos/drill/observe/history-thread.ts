@@ -16,7 +16,7 @@ const eventsPerMessage = 500;
 
 /** One thread of each program waits for the next run, because its start takes longer than the work on a short history. */
 const idleThreads = new Map<ProgramName, { readonly thread: HistoryThread; readonly expiry: NodeJS.Timeout }>();
-/** A thread keeps its heap, so it ends after a longer history. */
+/** An idle thread keeps its heap, so a thread ends at once after a history with more events. */
 const shortEventsMax = 20_000;
 /** Jest loads this module again for each test file, so the threads of earlier files must end by themselves. */
 const idleMsMax = 20_000;

@@ -36,8 +36,8 @@ const enter = (preset: Preset): string =>
   `${owns(preset)} && exec 9<${stateDirOf(preset)} && { flock -w ${preset.commandSeconds} 9; ${owns(preset)}; }`;
 
 /**
- * systemd cancels a pending stop of the timer for a restart, so a heartbeat and the last repair take turns. They have a
- * lock of their own, because a heartbeat must not wait for a long command.
+ * A restart of the timer cancels its pending stop, so a heartbeat and the last repair take turns. They have a lock of
+ * their own, because a heartbeat must not wait for a long command.
  */
 const lockTimer = (preset: Preset): string => `exec 8<${ownerMarkOf(preset)} && flock -w ${preset.commandSeconds} 8`;
 
