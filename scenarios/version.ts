@@ -3,7 +3,7 @@
  */
 
 /** `npm version` copies it from package.json, which neither this folder nor a page can read. */
-export const faultlineVersion = "0.6.0";
+export const faultlineVersion = "0.7.0";
 
 /** The field `tool` of plans, verdicts, shards and JSON output. */
 export const toolVersion = `faultline ${faultlineVersion}`;
