@@ -31,7 +31,7 @@ jobs:
         run: >-
           npx vitest run
           test/sim/linux/{guests,calls,sockets,disk,arm64,arm64-effects,remembered-programs,container,processor,sanitizers,debuggers,backtrace/c}.real.test.ts
-          test/sim/linux/platforms/{other-processor.real,commands.long,programs.long}.test.ts
+          test/sim/linux/platforms/{other-processor.real,commands.long,languages.long,programs.long}.test.ts
 
   # The parts that the README expects to work on other systems.
   other-systems:

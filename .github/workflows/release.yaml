@@ -29,6 +29,7 @@ jobs:
           - native-members
           - arm64
           - arm64-programs
+          - arm64-languages
           - crash-tests
           - services
           - clients

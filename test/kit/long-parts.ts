@@ -18,10 +18,11 @@ const patterns = {
   go: "sim/go/(go-packages|like-linux|limits|markers|releases|test-kinds)|sim/targets/store/probing-store",
   etcd: "sim/go/(checkout|engines)|sim/targets/etcd/.*",
   native:
-    "sim/linux/(attach|go|java|paged-lists|remembered-programs|platforms/(commands|programs))|(sim/linux/(backtrace|images)|scenarios/workloads|worlds/languages)/.*",
+    "sim/linux/(attach|go|java|paged-lists|remembered-programs|platforms/(commands|languages|programs))|(sim/linux/(backtrace|images)|scenarios/workloads|worlds/languages)/.*",
   "native-members": "sim/linux/(each-fault|lost-disks)",
   arm64: "sim/linux/platforms/emulated-probes",
   "arm64-programs": "sim/linux/platforms/emulated-programs",
+  "arm64-languages": "sim/linux/platforms/emulated-languages",
   "crash-tests": "sim/targets/folder/(crash|litmus|order|own|search|stores|surroundings)",
   services: "sim/targets/folder/(examples|outages|restarts)",
   clients: "sim/targets/folder/(clients|suite|suite-check)",
