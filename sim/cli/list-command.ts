@@ -28,7 +28,7 @@ import { programMenu } from "../../scenarios/targets/client/seeds/program-faults
 import { folderMenu } from "../../scenarios/targets/folder/except.ts";
 import { storeMenu } from "../../scenarios/targets/store/contract.ts";
 import { storeFaults } from "../../scenarios/targets/store/search/store-scenario.ts";
-import { whyUnsimulated } from "../scopes/cluster/machines.ts";
+import { whyNotOnCore } from "../scopes/cluster/faults.ts";
 import { coreProfile, etcdProfile, inProcessProfile, storeProfile } from "../world/profile.ts";
 
 /** One line of a list. */
@@ -136,7 +136,7 @@ export function serversOf(name: FaultName): { readonly simulated: string[]; read
   const isDrilledOnStores = drilled === "any" || drilled === "store" || needs === "clockJump";
   return {
     simulated: listOf(
-      !whyUnsimulated(name),
+      !whyNotOnCore({ fault: name }),
       etcdProfile.abilities.has(needs),
       ofStores && storeProfile.abilities.has(needs),
     ),

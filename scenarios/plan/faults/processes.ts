@@ -47,7 +47,7 @@ export const processFaults = {
     traits: { kind: "shutDown", stores: true, effect: "stop", blame: "period", isDelay: false, starts: true },
     harm: { node: "down", disk: "none", clock: false, mayStallLeader: true },
   }),
-  /** A drill fails if the member reports an error, or is late; etcd gets more time. The simulator kills it at once. */
+  /** A drill fails if the member reports an error, or is late; etcd gets more time. The simulated core refuses it. */
   shutDown: row({
     meaning: "A node is asked to shut down (SIGTERM), and must end within a time limit and without an error.",
     fields: { target, withinMs: milliseconds },

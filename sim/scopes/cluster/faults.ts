@@ -20,7 +20,7 @@ interface FaultWorld extends MachinesWorld {
   makeFault(fault: Fault): void;
 }
 
-export const whyNotOnCore = ({ fault }: Fault): string | undefined =>
+export const whyNotOnCore = ({ fault }: Pick<Fault, "fault">): string | undefined =>
   fault === "shutDown"
     ? "the simulated core has no process whose orderly end could be checked; plan a kill, or use --target faultline-native"
     : whyUnsimulated(fault);
