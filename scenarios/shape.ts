@@ -145,11 +145,12 @@ export function objectOf(needed: Fields, optional: Fields = {}): Shape {
     if (!isRecord(value)) return { place, problem: `${describeValue(value)} is not an object`, remedy: "write { … }" };
     for (const field of Object.keys(value)) {
       if (Object.hasOwn(needed, field) || Object.hasOwn(optional, field)) continue;
-      const known = [...Object.keys(needed), ...Object.keys(optional)].join(", ");
+      const known = [...Object.keys(needed), ...Object.keys(optional)];
+      const guess = didYouMean(field, known, "");
       return {
         place: `${place}.${field}`,
         problem: "is an unknown field",
-        remedy: `remove it, or use one of: ${known}`,
+        remedy: `${guess && `${guess} Otherwise `}remove it, or use one of: ${known.join(", ")}`,
       };
     }
     for (const [field, shape] of fields) {

@@ -40,7 +40,7 @@ export function builtInScenario(name: string, ofTarget?: Scenario): Scenario {
     throw new UsageError(`the search strategy ${name} runs only in the scenario combined: give that name instead`);
   const known = [...scenarios, ...searchScenarios].map((one) => one.name);
   const remedy = /\.[cm]?[jt]s$/.test(name)
-    ? `for a file, write --from ${name}`
+    ? `write --target ${name} for a store file, or --from ${name} for a scenario file`
     : didYouMean(name, known, "faultline list scenarios shows all");
   throw new UsageError(`no scenario is named "${name}"; ${remedy}`);
 }

@@ -136,7 +136,8 @@ const isBuildFailure = (error: unknown): error is BuildFailure => error instance
 
 function lineOf({ location, text }: Message, where: string): string {
   const place = location === null ? "" : `${location.file}:${location.line}:${location.column + 1}: `;
-  const hint = text.includes("scenario-api:") ? `; a scenario can import ${Object.keys(authoring).join(", ")}` : "";
+  const offer = `; a scenario can import ${Object.keys(authoring).join(", ")}, and a store file needs --target`;
+  const hint = text.includes("scenario-api:") ? offer : "";
   const problem = text.replace(/\w+-api:/, "").replace(/with the "cjs" output format.*/, where);
   return `  ${place}${problem}${hint}`;
 }

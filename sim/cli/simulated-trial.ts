@@ -58,7 +58,7 @@ export async function tryTarget(given: GuestTarget, means: TrialMeans): Promise<
     if (run.unmetNeed?.isUnproven && tried.warned?.run.operations === 0) await refuseNative(target, tried.warned);
     return tried;
   }
-  tell(costLine(guest, run));
+  tell(costLine(guest, run, means));
   const difference = (await compareWithSecond(run, means.pool))?.difference;
   if (difference === undefined) return { guest, warned };
   tell(`faultline: the runs of ${subjectOf(guest).name} do not repeat, so a replay may miss a failure: ${difference}`);
@@ -132,10 +132,12 @@ async function compareWithSecond({ plan, digest }: RunResult<GuestPlan>, pool: P
   return verified && { difference: check?.detail ?? seldom };
 }
 
-function costLine(guest: GuestTarget, { wallMs, operations }: RunResult): string {
+function costLine(guest: GuestTarget, { wallMs, operations }: RunResult, { isLight }: TrialMeans): string {
+  const ofTrial = `the baseline run took ${durationText(wallMs)} for ${amountText(operations, "call")}`;
+  // A property test makes no search.
+  if (isLight) return ofTrial;
   const { planOf, searched } = subjectOf(guest);
   const calls = sampledSeeds.flatMap((seed) => planOf(searched, seed).clients.flatMap((client) => client.calls));
   const usual = Number((calls.length / sampledSeeds.length).toPrecision(1));
-  const ofTrial = `the baseline run took ${durationText(wallMs)} for ${amountText(operations, "call")}`;
   return `${ofTrial}; a run of the search has about ${amountText(usual, "call")}, and its faults add time`;
 }

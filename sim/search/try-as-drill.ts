@@ -134,7 +134,7 @@ async function drill(
   const planFile = planFileFor(plan, path);
   const leftOut = plan.faults.flatMap(({ fault }) => (needsSimulator(fault) ? fault.fault : []));
   for (let attempts = 1; ; attempts++) {
-    progress.show(`trying real processes: drill ${attempts} of ${attemptsMax}`);
+    progress.show(`trying the failure of seed ${plan.seed} on real processes: drill ${attempts} of ${attemptsMax}`);
     const outcome = await runDrill(binaries, { ...order, planFile });
     if ("problem" in outcome) return outcome;
     const { run } = readRun(outcome.directory);

@@ -186,7 +186,8 @@ function otherCauseText(all: readonly Found[]): string {
   const size = shrinking === undefined ? "" : `, shrunk to ${amountText(shrinking.parts, "part")}`;
   // All runs at the points of a folder have the same seed.
   const name = (ranCommands(run.summary) && run.directory) || seedsText([run]);
-  return `${key} (${count}${name}${size}${after === key ? "" : ` with ${after}`})`;
+  // The signature from before shrinking can name a fault that the failure does not need.
+  return `${after} (${count}${name}${size}${after === key ? "" : `; before shrinking: ${key}`})`;
 }
 
 /** For example "3 runs with 2 signatures". */

@@ -20,6 +20,7 @@ import {
   type Shape,
   satisfying,
   trueOrFalse,
+  type ValidationIssue,
   wholeNumber,
 } from "../../shape.ts";
 import {
@@ -138,12 +139,24 @@ export function validStore(exported: { readonly default?: Store }, settings: Set
   const described = completedCore(exported.default);
   const given = isRecord(described) && Object.entries(described).filter(([, value]) => value !== undefined);
   const issue = storeShape(given ? Object.fromEntries(given) : described, "store");
-  if (issue !== undefined) throw new Error(issueText(issue));
+  if (issue !== undefined) throw new Error(issueText(withExample(issue)));
   const expanded = expandedStore(described);
   const problem = settings.problem ?? problemOf(expanded);
   if (problem !== undefined) throw new Error(problem);
   // `factsOf` takes it with the other data.
   return settings.varied === undefined ? expanded : Object.assign({ varied: settings.varied }, expanded);
+}
+
+const neededFields = new Map([
+  ["store.nodes", "the number of nodes, such as nodes: 3"],
+  ["store.ports", 'a name for each port of a node, such as ports: ["client", "peer"]'],
+  ["store.promises", 'what the server guarantees, such as promises: ["linearizable-reads"]'],
+  ["store.connect", "a function that returns the client of a node, which each call then gets as its first argument"],
+]);
+
+function withExample(issue: ValidationIssue): ValidationIssue {
+  const example = issue.problem === "is missing" ? neededFields.get(issue.place) : undefined;
+  return example === undefined ? issue : { ...issue, remedy: `add ${example}` };
 }
 
 /** Gives a file with a core the fields that all other code expects. Its world replaces the two functions. */

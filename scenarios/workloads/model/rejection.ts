@@ -22,7 +22,8 @@ export function anomalyOf(verdict: ModelVerdict & { verdict: "violated" }, calls
     jsonText(output),
     ...(expected.length > 0 ? expected.map((it) => jsonText(it)) : [state]),
   ]);
-  const all = [...related, ...soleSourcesOf(differingValues(output, expected[0]).extra, calls)].filter(
+  const earlier = calls.filter((it) => call === undefined || it.call < call.ret);
+  const all = [...related, ...soleSourcesOf(differingValues(output, expected[0]).extra, earlier)].filter(
     (it, at, found) => it.call !== rejected && found.findIndex((other) => other.call === it.call) === at,
   );
   const difference =
@@ -52,6 +53,6 @@ function soleSourcesOf(values: readonly string[], calls: readonly Invocation[]):
     const [source, other] = calls.filter(({ request }) =>
       valuesIn(JSON.stringify(request.input ?? null)).includes(value),
     );
-    return source && !other ? { call: source.id, remark: `the only call with the input ${cutJson(value)}` } : [];
+    return source && !other ? { call: source.id, remark: `the only call so far with the input ${cutJson(value)}` } : [];
   });
 }

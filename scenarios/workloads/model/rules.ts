@@ -102,7 +102,7 @@ export class Model {
     if (ret === undefined) return true;
     if (rule?.allows === undefined) return rule?.next === undefined || this.#next(state, call).length > 0;
     const place = `model.calls.${name}.allows`;
-    const result: unknown = blaming(place, () => rule.allows?.(JSON.parse(state), input, output));
+    const result: unknown = blaming(place, call, () => rule.allows?.(JSON.parse(state), input, output));
     if (typeof result === "boolean") return result;
     throw new TypeError(`${place} returned ${describeValue(result)}; return true or false`);
   }
@@ -110,12 +110,13 @@ export class Model {
   #step(state: string, call: ModelCall): string {
     if (this.isRead(call)) return state;
     const place = `model.calls.${call.name}.step`;
-    const next = blaming(place, () => this.#rules[call.name]?.step?.(JSON.parse(state), call.input));
+    const next = blaming(place, call, () => this.#rules[call.name]?.step?.(JSON.parse(state), call.input));
     if (next === undefined) throw new TypeError(`${place} returned nothing; return the next state`);
     return jsonText(next, `${place} returned`);
   }
 
-  #next(state: string, { name, input, output, ret, interval }: ModelCall): string[] {
+  #next(state: string, call: ModelCall): string[] {
+    const { name, input, output, ret, interval } = call;
     const place = `model.calls.${name}.next`;
     let lacksTimes = false;
     const timeAt = (side: number): number => {
@@ -132,14 +133,14 @@ export class Model {
         return timeAt(1);
       },
     };
-    const cases = ret === undefined ? "every state, and the output undefined of an unknown outcome" : undefined;
-    const generator = blaming(place, () => this.#rules[name]?.next?.(JSON.parse(state), input, seen), cases);
+    const also = ret === undefined ? ", also with the output undefined of an unknown outcome" : "";
+    const generator = blaming(place, call, () => this.#rules[name]?.next?.(JSON.parse(state), input, seen), also);
     // A list could be one state or several.
     if (typeof generator?.next !== "function")
       throw new TypeError(`${place} returned ${describeValue(generator)}; write *next, and yield each possible state`);
     const states = new Set<string>();
     for (let yields = 0; yields < yieldsMax; yields++) {
-      const { done, value } = blaming(place, () => generator.next(), cases);
+      const { done, value } = blaming(place, call, () => generator.next(), also);
       if (lacksTimes)
         throw new TypeError(`${place} reads the times of a call, but this history has none that it can use`);
       if (done && value === undefined) return [...states];
@@ -156,11 +157,12 @@ export class Model {
 }
 
 /** Each error of a model is a mistake of its file, and never a failed call. */
-function blaming<Result>(place: string, work: () => Result, cases = "every state"): Result {
+function blaming<Result>(place: string, { name, input }: ModelCall, work: () => Result, also = ""): Result {
   try {
     return work();
   } catch (thrown) {
     const { message = String(thrown), stack }: Partial<Error> = Object(thrown);
+    const cases = `${name}(${shownJson(input)}) in every state${also}`;
     throw Object.assign(new TypeError(`${place} threw: ${message}; it must handle ${cases}`), stack && { stack });
   }
 }

@@ -49,7 +49,10 @@ export class ClientSockets {
     const { network, ip, hosts, onUnsupported } = this.#machine;
     const [first, second] = given;
     const options = typeof first === "object" ? { ...first } : { port: first, host: second };
-    const { host, port = 0, path }: { host?: unknown; port?: unknown; path?: unknown } = options;
+    const { host, port, path }: { host?: unknown; port?: unknown; path?: unknown } = options;
+    // Node throws a TypeError too.
+    if (port === undefined && typeof path !== "string")
+      throw new TypeError("the port of a connection is undefined; use a name that the field ports lists");
     const name = typeof host === "string" ? host : "localhost";
     const target = hosts.get(name);
     const onConnect = given.at(-1);

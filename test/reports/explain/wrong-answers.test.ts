@@ -105,7 +105,12 @@ test("no call is the source of a number that the model has computed", () => {
 
 test("an item of a failed call has that call", () => {
   const { evidence } = explainCalls(queue, [push(7, { status: "fail" }), ...traffic(1_000), read("take", 7)]);
-  expect(evidence[0]).toBe("push(7) → refused: fail, the only call with the input 7");
+  expect(evidence[0]).toBe("push(7) → refused: fail, the only call so far with the input 7");
+});
+
+test("a call that begins after the wrong answer is not its source", () => {
+  const { evidence } = explainCalls(queue, [read("take", 7), push(7, { status: "fail" })]);
+  expect(evidence.join()).not.toContain("push(7)");
 });
 
 test("a call with an unknown outcome is only a possible source", () => {

@@ -127,6 +127,7 @@ test("shards of a file can be merged from different directories, but not after t
 test.each([
   [/does not compile.*\n.*mine\.ts:3:\d+: /, scenarioText("faults: [")],
   [/mine\.ts:1:10: .*"scenaro"; a scenario can import/, 'import { scenaro } from "faultline"; scenaro();'],
+  [/"store"; a scenario can import .*, and a store file needs --target/, 'import { store } from "faultline"; store();'],
   [/mine\.ts: the file has no default export; write/, "export const one = 1;"],
   [/mine\.ts: scenario: a function is not an object/, "export default () => 1;"],
   [/mine\.ts:3:\d+: the scenario calls Math\.random.*random\.below/, scenarioText("durationMs: Math.random()")],
@@ -134,7 +135,7 @@ test.each([
   [/calls Date\.now/, scenarioText("durationMs: Date.now()")],
   [/calls new Date/, scenarioText("why: String(new Date())")],
   [/two different plans/, scenarioText('faults: [at(1).copyDisk("n1", require("node:crypto").randomUUID())]')],
-  [/scenario\.fault: is an unknown field/, scenarioText("fault: []")],
+  [/scenario\.fault: is an unknown field; did you mean faults\?/, scenarioText("fault: []")],
   [/"crash" is no kind of fault; write kill/, scenarioText('faults: faults(["crash"])')],
   [/workload\.clients: 0 is not an integer/, scenarioText("workload: workload({ clients: 0 })")],
   [/5000 ms is not before the end.*raise durationMs/, scenarioText("faults: [at(5_000).killAll()]")],
@@ -223,5 +224,5 @@ test("a missing file, a name that is used twice, and a file without --from are r
   const { file, sim } = projectWith(scenarioText());
   expect((await sim("--from", "absent.ts")).stderr).toContain("--from absent.ts is not a file");
   expect((await sim("--from", file)).stderr).toContain("another scenario of this command is named mine");
-  expect((await sim("other.ts")).stderr).toContain("write --from other.ts");
+  expect((await sim("other.ts")).stderr).toMatch(/--target other\.ts for a store file, or --from other\.ts/);
 });

@@ -131,7 +131,7 @@ test("a verdict describes the contradiction with the lines of its operations", (
   expect(checkIndependentKeys(history, stepsMax)).toMatchObject({
     verdict: "violated",
     detail:
-      "no order of the operations on the register explains these answers: write 3 (line 5), then read → 2 (line 7), whatever the value was before",
+      "no order of the operations on the register explains these answers: write 3 (line 5), then read → 2 (line 7), whichever value preceded them",
     violations: [{ rule: "no-order", calls: [5, 7] }],
   });
 });

@@ -179,6 +179,7 @@ test.each<[object, string]>([
   [{ next: () => [Infinity].values() }, "take.next yielded Infinity"],
   [{ next: () => ({ next: () => ({ value: 1 }) }) }, "take.next yields 100000 states for one call"],
   [{ next: () => JSON.parse("{") }, "take.next threw"],
+  [{ next: () => JSON.parse("{") }, "it must handle take("],
   [{ ...bag.calls["take"], step: () => [] }, "take has next, which replaces step and allows"],
 ])("a wrong next is a mistake of its file: %$", (take, message) => {
   expect(() => checkHistory([ok("take", 1, 1)], { model: { initial: [], calls: { take } } })).toThrow(message);

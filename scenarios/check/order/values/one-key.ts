@@ -95,7 +95,7 @@ export class OneKey implements Part {
     }
     const others = counted(supporting, "further write");
     const more = supporting === 0 ? "" : `; no possible position of ${others} explains them either`;
-    const start = anyStart ? ", whatever the value was before" : "";
+    const start = anyStart ? ", whichever value preceded them" : "";
     const open = this.#operations.filter(
       ({ id, call, ret }) => ret === never && call < latestReturn && !calls.includes(id),
     );

@@ -12,6 +12,7 @@ import { callMsOf } from "../../../run/session/final.ts";
 import { all, sleep, type Work } from "../../../run/work.ts";
 import { doubtOf, type Untested } from "../../../verdict/untested.ts";
 import { isOffered, storeWorkloads, type WorkloadMethod } from "../../../workloads/index.ts";
+import { differenceText } from "../../../workloads/json.ts";
 import { largeName, namedValue, wholeValue, wideBytesMax, wideName } from "../../../workloads/large-values.ts";
 import { registers } from "../../../workloads/registers/registers.ts";
 import type { Invocation, ItemProbe } from "../../../workloads/workload.ts";
@@ -156,7 +157,7 @@ const untried = "was not tried, because a value in ASCII failed before it";
 
 function studyOfLetters(problem: string, file: string): Study {
   const withoutUtf8 = `a value with letters outside ASCII ${problem}`;
-  const remedy = `if the server is only for ASCII, write except: { utf8: "the reason" } in ${file}`;
+  const remedy = `check how your code encodes and decodes text, or, if the server is only for ASCII, write except: { utf8: "the reason" } in ${file}`;
   const doubt = doubtOf("letters outside ASCII fail even without faults", `${withoutUtf8}; ${remedy}`);
   return { learned: { withoutUtf8 }, doubts: problem === refused || problem === untried ? [] : [doubt] };
 }
@@ -181,10 +182,17 @@ function* problemOfLetters(
   const next = probeOf("after", "i0");
   if (!(yield* succeeds(world, next.write, isAny))) return "blocked the next write";
   if (!isTaken) return refused;
-  const isShown = (shown: unknown): boolean => itemsIn(shown).length > 0;
+  let shownItem: string | undefined;
+  const isShown = (shown: unknown): boolean => {
+    [shownItem] = itemsIn(shown);
+    return shownItem !== undefined;
+  };
   const isWhole = (shown: unknown): boolean => itemsIn(shown).includes(value);
   if (!(yield* succeeds(world, read, isShown, limitMs))) return "could not be read";
-  if (!(yield* succeeds(world, read, isWhole))) return "came back damaged";
+  if (!(yield* succeeds(world, read, isWhole))) {
+    const difference = differenceText({ name: "the write", value }, { name: "the read", value: shownItem });
+    return `came back damaged${difference === undefined ? "" : ` (${difference})`}`;
+  }
   for (const node of world.nodes) {
     // Some nodes answer no reads, and some keep no copy of that key.
     const shown = yield* attempt(world, node, before.read);

@@ -41,6 +41,8 @@ test.each([
 });
 
 test.each([
+  [{ connect: undefined }, /store.connect: is missing; add a function that returns the client/],
+  [{ promisses: [] }, /store.promisses: is an unknown field; did you mean promises\?/],
   [{ except: ["idle"] }, /store.except: .*not an object/],
   [{ except: { powerloss: "a cache" } }, /store.except.powerloss: .*powerLoss/],
   [{ except: { idle: true } }, /store.except.idle: true is no reason/],

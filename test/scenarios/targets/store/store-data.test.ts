@@ -227,7 +227,7 @@ function stuckByLetters(node: Client, key: string, value: string) {
   return node().has("stuck") ? fail(new Error("stuck")) : node().set(key, value);
 }
 const withoutUtf8 = (reason: string): Studied => ({ withoutUtf8: expect.stringContaining(reason) });
-const damaged: Studied = { ...withoutUtf8("came back damaged"), ...doubt("except: { utf8") };
+const damaged: Studied = { ...withoutUtf8('but the read has "…Ð¶'), ...doubt("except: { utf8") };
 
 test.for<[string, Partial<File>, Studied]>([
   ["keeps them", {}, { keepsUtf8: true }],

@@ -91,6 +91,16 @@ test("a client cannot run a real program, not even synchronously", async () => {
   expect([String(error), noted]).toEqual([expect.stringContaining("no real process"), ["starts a real process"]]);
 });
 
+test("a connection without a port throws a TypeError, as in Node", async () => {
+  const withoutPort = async () => Reflect.apply(connect, undefined, [{ host, port: undefined }]);
+  await expect(withoutPort()).rejects.toThrow(TypeError);
+  const { error } = await simulated(
+    httpServer(() => undefined),
+    withoutPort,
+  );
+  expect(String(error)).toMatch(/^TypeError: the port of a connection is undefined/);
+});
+
 test("an error in a tick is reported once, and the client goes on", async () => {
   const error = new Error("in a tick");
   const { value, noted } = await simulated(
