@@ -3,6 +3,7 @@
  * bundled-seeds.ts loads this file.
  */
 
+import { testedTooLittle } from "../../../scenarios/verdict/command-verdict.ts";
 import { defaultMode } from "../../../sim/scopes/scope.ts";
 import { clusterBatchRunsMax } from "../../../sim/search/seed-batches.ts";
 import { type RunTask, runOnCore } from "../../../sim/search/worker.ts";
@@ -17,7 +18,9 @@ export function runSeeds(name: string, seeds: { readonly after: number; readonly
     const outcomes = runOnCore({ tasks: Array.from({ length }, (_, run) => taskOf(done + run)), mode: defaultMode });
     if ("usageError" in outcomes) throw new Error(outcomes.usageError);
     for (const { result } of outcomes) {
-      if (result.verdict !== "holds") throw new Error(`seed ${result.seed} of ${name} does not hold`);
+      // A command passes with such a run too, for example if its only fault has waited in vain.
+      if (result.verdict !== "holds" && !testedTooLittle(result))
+        throw new Error(`seed ${result.seed} of ${name} does not hold`);
       events += result.events ?? 0;
     }
   }
