@@ -5,7 +5,7 @@
 
 import { isTimeUp } from "../../scenarios/run/time-up.ts";
 import type { Untested } from "../../scenarios/verdict/untested.ts";
-import type { ListedRun } from "../explain/campaign/causes.ts";
+import { causesOf, type ListedRun } from "../explain/campaign/causes.ts";
 import { readShrunk } from "../files/run-directory.ts";
 import type { Progress } from "../host/command.ts";
 import { timeLimitOf } from "../host/time-limit.ts";
@@ -65,7 +65,9 @@ export async function shrinkCauses(
     await Promise.all(Array.from({ length: jobs }, shrinkInTurn));
     await world.afterShrinking?.(Math.min(endMs - performance.now(), limitMs()), progress);
     if (world.confirm === undefined) continue;
-    for (const { position } of examples) {
+    // A drill is slow, and a result shows only that of each entry's example.
+    const shown = new Set(causesOf(list.runs).map(({ example }) => example.directory));
+    for (const { position } of examples.filter((it) => shown.has(list.at(it.position).directory))) {
       list.runs[position] = await world.confirm(list.at(position), progress);
       if (isTimeUp(signal)) cuts.push(...cutWork("drill", list.at(position), world));
     }

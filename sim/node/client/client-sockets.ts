@@ -48,11 +48,13 @@ export class ClientSockets {
   #connect(own: NodeSocket, given: readonly unknown[]): NodeSocket {
     const { network, ip, hosts, onUnsupported } = this.#machine;
     const [first, second] = given;
-    const options = typeof first === "object" ? { ...first } : { port: first, host: second };
+    const options = typeof first === "object" ? Object(first) : { port: first, host: second };
     const { host, port, path }: { host?: unknown; port?: unknown; path?: unknown } = options;
     // Node throws a TypeError too.
-    if (port === undefined && typeof path !== "string")
-      throw new TypeError("the port of a connection is undefined; use a name that the field ports lists");
+    if (port === undefined && typeof path !== "string") {
+      const message = "the port of a connection is undefined; use a name that the field ports lists";
+      throw Object.assign(new TypeError(message), { code: "ERR_MISSING_ARGS" });
+    }
     const name = typeof host === "string" ? host : "localhost";
     const target = hosts.get(name);
     const onConnect = given.at(-1);

@@ -117,6 +117,19 @@ test("each failure has one command and its page, and the output ends with the ve
   expect(stdout).not.toContain(skipped.reason);
 });
 
+test("only the example of each entry is tried on real processes", async () => {
+  const tried: number[] = [];
+  const { stdout, shrunk } = await search([afterKill, afterPowerLoss, other], ({ world }) => {
+    world.confirm = async (listed) => {
+      tried.push(listed.summary.seed);
+      return listed;
+    };
+    return {};
+  });
+  const shown = new Set(Array.from(stdout.matchAll(/^report .*outage-(\d)/gm), ([, seed]) => Number(seed)));
+  expect([shrunk.length, shown.size, new Set(tried)]).toEqual([3, 2, shown]);
+});
+
 test("the overview has the terminal's count of calls, also if a run has recorded another number", async () => {
   const { stdout, overview } = await search([{ ...passed, operations: 1 }]);
   const [, calls = "no count"] = /^tried +([\d,]+) calls/m.exec(stdout) ?? [];

@@ -569,6 +569,13 @@ test("an entry gives the number of runs and the shrunk result of each further ca
   ]);
 });
 
+test("a further cause that shrinks to the signature of its entry does not repeat that", () => {
+  const runs = [shrunkRun(staleIn("cut")), shrunkRun(staleIn("pause"), staleIn("cut"))];
+  expect(causesOf(runs).flatMap(({ harms }) => harms)).toEqual([
+    "linearizable: stale-read during a pause, but only before shrinking (s 1, shrunk to 5 parts)",
+  ]);
+});
+
 test("a second loss of a shrunk run stands beside its first", () => {
   const both = shrunkRun(lossInCut().heal().keeps().keeps().loses().killAll(), lossInCut());
   expect(causesOf([both])).toMatchObject([{ harms: ["durable: lost-write after a power loss of all members (s 1)"] }]);

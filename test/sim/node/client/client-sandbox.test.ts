@@ -101,6 +101,14 @@ test("a connection without a port throws a TypeError, as in Node", async () => {
   expect(String(error)).toMatch(/^TypeError: the port of a connection is undefined/);
 });
 
+test("the options of a connection may inherit their port", async () => {
+  const { value } = await simulated(
+    httpServer(() => undefined),
+    () => once(connect(Object.create({ host, port })), "connect").then(() => "connected"),
+  );
+  expect(value).toBe("connected");
+});
+
 test("an error in a tick is reported once, and the client goes on", async () => {
   const error = new Error("in a tick");
   const { value, noted } = await simulated(
