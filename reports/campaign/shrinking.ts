@@ -23,6 +23,7 @@ export interface ShrinkLimits {
 interface Shrinking {
   readonly stages: readonly Stage[];
   readonly shrinking: ShrinkLimits;
+  readonly shard?: { readonly count: number } | undefined;
   readonly progress: Progress;
   readonly signal: AbortSignal;
 }
@@ -33,7 +34,7 @@ const runsAfterBudget = 2;
 /** Replaces each example in the list by its shrunk and explained form. @returns what the time limit has cut off */
 export async function shrinkCauses(
   list: RunList,
-  { stages, shrinking, progress, signal }: Shrinking,
+  { stages, shrinking, shard, progress, signal }: Shrinking,
 ): Promise<Untested[]> {
   const endMs = performance.now() + shrinking.totalMs;
   const limitMs = (): number => timeLimitOf(signal)?.leftMs ?? Infinity;
@@ -65,9 +66,10 @@ export async function shrinkCauses(
     await Promise.all(Array.from({ length: jobs }, shrinkInTurn));
     await world.afterShrinking?.(Math.min(endMs - performance.now(), limitMs()), progress);
     if (world.confirm === undefined) continue;
-    // A drill is slow, and a result shows only that of each entry's example.
+    // A drill is slow, and a result shows only that of each entry's example. `merge` may choose others from a shard.
     const shown = new Set(causesOf(list.runs).map(({ example }) => example.directory));
-    for (const { position } of examples.filter((it) => shown.has(list.at(it.position).directory))) {
+    const isOfMany = (shard?.count ?? 1) > 1;
+    for (const { position } of examples.filter((it) => isOfMany || shown.has(list.at(it.position).directory))) {
       list.runs[position] = await world.confirm(list.at(position), progress);
       if (isTimeUp(signal)) cuts.push(...cutWork("drill", list.at(position), world));
     }

@@ -153,15 +153,16 @@ function toldTogether(own: readonly Found[], joined: readonly (readonly Found[])
   const byCause = Map.groupBy(group, (found) => found.key);
   const ofRuns = group.map(({ causes = [] }) => causes);
   const following = [...byCause.keys()].flatMap((cause) => harmsOf(cause, ofRuns)).filter((it) => !byCause.has(it));
-  const ownNames = [key, shrunkCauseOf(key, example.summary)];
+  const shownName = shrunkCauseOf(key, example.summary);
+  const ownNames = [key, shownName];
   const others = [...byCause].flatMap(([cause, all]) =>
-    ownNames.includes(cause) ? [] : otherCauseText(all, ownNames),
+    ownNames.includes(cause) ? [] : otherCauseText(all, shownName),
   );
   // A run with several of these causes counts once.
   const runs = new Map([...own, best].map(({ position, run }) => [position, run]));
   const needsNoFault = own.some(({ run }) => isViolatedWithoutFaults(run.summary));
   const harms = [...new Set(following), ...others];
-  const sideEffects = joined.map((all) => otherCauseText(all, ownNames));
+  const sideEffects = joined.map((all) => otherCauseText(all, shownName));
   const all = new Map(ofRuns.flat().map((it) => [it.cause, it]));
   const causes = [...new Set([...byCause.keys(), ...following])].flatMap((name) => all.get(name) ?? []);
   return {
@@ -178,7 +179,7 @@ function toldTogether(own: readonly Found[], joined: readonly (readonly Found[])
 }
 
 /** Describes a further cause or group of an entry. Its number of runs and its shrunk result help the reader to see a second bug. */
-function otherCauseText(all: readonly Found[], ownNames: readonly string[]): string {
+function otherCauseText(all: readonly Found[], shownName: string): string {
   const { key, run } = bestOf(all);
   const { shrinking } = run.summary;
   const after = shrunkCauseOf(key, run.summary);
@@ -189,7 +190,7 @@ function otherCauseText(all: readonly Found[], ownNames: readonly string[]): str
   // All runs at the points of a folder have the same seed.
   const name = (ranCommands(run.summary) && run.directory) || seedsText([run]);
   // The signature from before shrinking can name a fault that the failure does not need.
-  if (ownNames.includes(after)) return `${key}, but only before shrinking (${count}${name}${size})`;
+  if (after !== key && after === shownName) return `${key}, but only before shrinking (${count}${name}${size})`;
   return `${after} (${count}${name}${size}${after === key ? "" : `; before shrinking: ${key}`})`;
 }
 

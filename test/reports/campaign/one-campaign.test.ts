@@ -117,17 +117,28 @@ test("each failure has one command and its page, and the output ends with the ve
   expect(stdout).not.toContain(skipped.reason);
 });
 
-test("only the example of each entry is tried on real processes", async () => {
-  const tried: number[] = [];
-  const { stdout, shrunk } = await search([afterKill, afterPowerLoss, other], ({ world }) => {
+/** Searches three signatures, of which two form one entry. */
+async function searchWithDrills(changes: Changes = {}) {
+  const tried = new Set<number>();
+  const result = await search([afterKill, afterPowerLoss, other], ({ world }) => {
     world.confirm = async (listed) => {
-      tried.push(listed.summary.seed);
+      tried.add(listed.summary.seed);
       return listed;
     };
-    return {};
+    return changes;
   });
+  return { ...result, tried };
+}
+
+test("only the example of each entry is tried on real processes", async () => {
+  const { stdout, shrunk, tried } = await searchWithDrills();
   const shown = new Set(Array.from(stdout.matchAll(/^report .*outage-(\d)/gm), ([, seed]) => Number(seed)));
-  expect([shrunk.length, shown.size, new Set(tried)]).toEqual([3, 2, shown]);
+  expect([shrunk.length, shown.size, tried]).toEqual([3, 2, shown]);
+});
+
+test("a shard tries each signature on real processes, because merge chooses the examples", async () => {
+  const shard = { index: 1, count: 2, config: "", blob: join(temporaryFolder(), "shard-1-of-2.json") };
+  expect((await searchWithDrills({ shard })).tried).toEqual(new Set([2, 3, 4]));
 });
 
 test("the overview has the terminal's count of calls, also if a run has recorded another number", async () => {
