@@ -66,10 +66,10 @@ export async function shrinkCauses(
     await Promise.all(Array.from({ length: jobs }, shrinkInTurn));
     await world.afterShrinking?.(Math.min(endMs - performance.now(), limitMs()), progress);
     if (world.confirm === undefined) continue;
-    // A drill is slow, and a result shows only that of each entry's example. `merge` may choose others from a shard.
+    // Drills are slow, so only the runs that the result shows get them. A shard cannot know which runs `merge` will show.
     const shown = new Set(causesOf(list.runs).map(({ example }) => example.directory));
-    const isOfMany = (shard?.count ?? 1) > 1;
-    for (const { position } of examples.filter((it) => isOfMany || shown.has(list.at(it.position).directory))) {
+    const isMerged = (shard?.count ?? 1) > 1;
+    for (const { position } of examples.filter((it) => isMerged || shown.has(list.at(it.position).directory))) {
       list.runs[position] = await world.confirm(list.at(position), progress);
       if (isTimeUp(signal)) cuts.push(...cutWork("drill", list.at(position), world));
     }

@@ -52,7 +52,7 @@ export class ClientSockets {
     const { host, port, path }: { host?: unknown; port?: unknown; path?: unknown } = options;
     // Node throws a TypeError too.
     if (port === undefined && typeof path !== "string") {
-      const message = "the port of a connection is undefined; use a name that the field ports lists";
+      const message = "the port of a connection is undefined; check that store.ports has its name";
       throw Object.assign(new TypeError(message), { code: "ERR_MISSING_ARGS" });
     }
     const name = typeof host === "string" ? host : "localhost";

@@ -18,7 +18,7 @@ export function runSeeds(name: string, seeds: { readonly after: number; readonly
     const outcomes = runOnCore({ tasks: Array.from({ length }, (_, run) => taskOf(done + run)), mode: defaultMode });
     if ("usageError" in outcomes) throw new Error(outcomes.usageError);
     for (const { result } of outcomes) {
-      // A command passes with such a run too, for example if its only fault has waited in vain.
+      // A run tests too little if its only fault never happens, for example. `faultline sim` accepts that too.
       if (result.verdict !== "holds" && !testedTooLittle(result))
         throw new Error(`seed ${result.seed} of ${name} does not hold`);
       events += result.events ?? 0;

@@ -563,7 +563,7 @@ test("an entry gives the number of runs and the shrunk result of each further ca
   expect(causesOf(runs).map(({ harms }) => harms)).toEqual([
     [
       expect.stringMatching(
-        /^linearizable: stale-read during a pause \(2 runs, such as s 1, shrunk to 5 parts; before shrinking: .*power loss/,
+        /^linearizable: stale-read during a pause \(2 runs, such as s 1, shrunk to 5 parts; before shrinking: .*power loss .*\)$/,
       ),
     ],
   ]);
